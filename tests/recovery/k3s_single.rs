@@ -13,8 +13,8 @@ slow!(
     a_restore_of_sqlite_is_undone_and_survives_a_new_installation,
 );
 
-const CONFIG: &str = "/etc/rancher/k3s/config.yaml";
-const DB: &str = "/var/lib/rancher/k3s/server/db";
+pub(crate) const CONFIG: &str = "/etc/rancher/k3s/config.yaml";
+pub(crate) const DB: &str = "/var/lib/rancher/k3s/server/db";
 const WEBHOOK: &str = r#"k3s kubectl create -f - <<'END'
 {"apiVersion": "admissionregistration.k8s.io/v1", "kind": "ValidatingWebhookConfiguration", "metadata": {"name": "dead"},
  "webhooks": [{"name": "dead.example.org", "admissionReviewVersions": ["v1"], "sideEffects": "None", "clientConfig": {"url": "https://127.0.0.1:9"},
@@ -23,7 +23,7 @@ END
 while k3s kubectl create configmap try --dry-run=server; do sleep 1; done"#;
 
 /// Boots a server, runs `setup` on it, and waits until it is a ready node with one object.
-async fn server(tag: &str, setup: &str) -> Rehearsal {
+pub(crate) async fn server(tag: &str, setup: &str) -> Rehearsal {
     let lab = Rehearsal::with(tag, Spec { etcd: 1, layout: Layout::K3s, ..Spec::new("") }).await;
     let ready = "until k3s kubectl get nodes | grep -w Ready; do sleep 1; done";
     // etcd answers before the first start has finished, which must not be interrupted.
@@ -33,11 +33,11 @@ async fn server(tag: &str, setup: &str) -> Rehearsal {
     lab
 }
 
-async fn on(lab: &Rehearsal, script: &str) -> String {
+pub(crate) async fn on(lab: &Rehearsal, script: &str) -> String {
     lab.exec("node1", script).await.unwrap()
 }
 
-fn typed(lab: &Rehearsal, line: &str) -> Ran {
+pub(crate) fn typed(lab: &Rehearsal, line: &str) -> Ran {
     lab.here(&line.split(' ').chain(["-i", "found.ini"]).collect::<Vec<_>>())
 }
 
@@ -85,8 +85,9 @@ async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
     assert!(!diagnosis.stdout.contains("mark-broken"), "no other member has the data");
     lab.recover(&[]).exits(3).says("different token");
 
-    let damage =
-        format!("mv {CONFIG}.old {CONFIG}; yes | head -c 32768 1<>{DB}/etcd/member/snap/db");
+    let damage = format!(
+        "mv {CONFIG}.old {CONFIG}; yes | head -c 32768 1<>{DB}/etcd/member/snap/db; rm {DB}/etcd/member/wal/*"
+    );
     follow(&lab, &crashes_after(&lab, &damage).await).await;
     lab.assert_keys("node1").await;
 }
@@ -134,7 +135,7 @@ async fn a_server_with_sqlite_comes_back_from_its_backup() {
     typed(&lab, "backup create").exits(3).says("is damaged");
     follow(&lab, &diagnosis).await;
 
-    on(&lab, &format!("systemctl stop k3s; rm {DB}/state.db")).await;
+    on(&lab, &format!("systemctl stop k3s; rm {DB}/state.db*")).await;
     lab.recover(&[]).exits(3).says("state.db is missing");
 
     let external =

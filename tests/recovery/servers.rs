@@ -75,7 +75,7 @@ impl Brought {
     }
 }
 
-fn module(lab: &Rehearsal, host: &str, module: &str, arguments: &str) {
+pub(crate) fn module(lab: &Rehearsal, host: &str, module: &str, arguments: &str) {
     let inventory = lab.inventory_path().display().to_string();
     lab.here(&["exec", "-i", &inventory, "-b", host, "-m", module, "--", arguments]).exits(0);
 }

@@ -4,7 +4,7 @@ use super::{kubeadm, kubespray, with_load_balancer};
 use crate::{
     application, authority, bootstrapped, crashed, external_ca, faults, followed, grown, killed,
     like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port,
-    owners, renewed, sandbox, scheduled, stacked, tidied, undone, unharmed,
+    owners, renewed, salvaged, sandbox, scheduled, stacked, tidied, undone, unharmed,
 };
 use rrecover::lab::Spec;
 
@@ -37,6 +37,11 @@ story!(slow kubeadm_is_repaired_without_harm: kubeadm(1, 0) =>
     unharmed::what_could_not_start_again_is_not_stopped,
     unharmed::no_secret_of_the_configuration_leaks,
     unharmed::a_repair_that_stops_the_kubelet_is_rolled_back,
+);
+
+story!(slow kubeadm_is_salvaged: kubeadm(1, 0) =>
+    salvaged::every_write_comes_back_from_the_log,
+    salvaged::with_holes_the_controllers_wait_for_the_report,
 );
 
 story!(slow kubeadm_is_rolled_back: kubeadm(1, 1) =>
