@@ -58,6 +58,7 @@ bench: setup
 	./benches/history.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/recovery.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/large.py $${CARGO_TARGET_DIR:-target}/release/rrecover
+	./benches/salvage.py $${CARGO_TARGET_DIR:-target}/release/rrecover
 	./benches/speed.py $${CARGO_TARGET_DIR:-target}/release/rrecover $${CARGO_TARGET_DIR:-target}/release/examples/floor
 
 # Stages the fault sweep again, runs the tests that docs/evidence/reliability.md names, and writes their results there.

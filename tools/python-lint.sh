@@ -7,7 +7,7 @@ packages='ruff==0.14.0 mypy==1.18.2'
 # shellcheck disable=SC2086 # a list of packages
 bin=$(../tests/tools/venv.sh python-lint "$packages" $packages)
 set -- ../benches/client.py ../benches/delay.py ../benches/diagnose.py ../benches/history.py ../benches/manual.py ../benches/outage.py \
-    ../benches/page.py ../benches/release.py
+    ../benches/page.py ../benches/release.py ../benches/salvage.py
 "$bin/ruff" check --no-cache --config ruff.toml . ../crates/lab/src/scripts "$@" ../tests/tools/locked_storage.py
 "$bin/mypy" --strict --cache-dir="$bin/../cache" ./*.py ../crates/lab/src/scripts/*/*.py
 "$bin/mypy" --strict --cache-dir="$bin/../cache" sweep/*.py
