@@ -172,16 +172,13 @@ mod tests {
                 ..Record::default()
             };
             let mut builder = tar::Builder::new(record_header(&record).unwrap());
-            builder.append_path("rustfmt.toml").unwrap();
+            builder.append_path("Cargo.toml").unwrap();
             std::fs::write(&file, builder.into_inner().unwrap()).unwrap();
             let found = list(file.path()).unwrap();
-            assert_eq!(
-                (found.record, found.files),
-                (Some(record), vec!["/rustfmt.toml".to_owned()])
-            );
+            assert_eq!((found.record, found.files), (Some(record), vec!["/Cargo.toml".to_owned()]));
             let listed =
                 std::process::Command::new("tar").arg("-tf").arg(file.path()).output().unwrap();
-            assert_eq!((&*listed.stdout, &*listed.stderr), (&b"rustfmt.toml\n"[..], &b""[..]));
+            assert_eq!((&*listed.stdout, &*listed.stderr), (&b"Cargo.toml\n"[..], &b""[..]));
         }
     }
 }

@@ -41,7 +41,7 @@ pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
             // The datastore's diagnosis compares the salvage with the backups.
             Fault::new("the SQLite database on WHO is damaged", Remedy::default()).seen(lines)
         } else {
-            let seen = IndexSet::<String>::from_iter([damage].into_iter().chain(lines));
+            let seen: IndexSet<String> = [damage].into_iter().chain(lines).collect();
             Fault::new("the SQLite database on WHO is lost or damaged", remedy).seen(seen)
         }
     } else {

@@ -24,7 +24,7 @@ const PROVIDED: [&str; 11] = [
 ];
 
 /// The files in which the program itself reads variables.
-const READERS: [&str; 9] = [
+const READERS: [&str; 10] = [
     include_str!("../../../../model/src/decision/wanted.rs"),
     include_str!("../../../../model/src/warning.rs"),
     include_str!("../../../../model/src/decision/repair.rs"),
@@ -33,6 +33,7 @@ const READERS: [&str; 9] = [
     include_str!("../../../../inventory/src/wanted.rs"),
     include_str!("../../../../inventory/src/wanted/events.rs"),
     include_str!("../../../../inventory/src/wanted/purpose.rs"),
+    include_str!("../../../../recovery/src/salvage/build.rs"),
     include_str!("../../../../recovery/src/wanted.rs"),
 ];
 
