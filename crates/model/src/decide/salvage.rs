@@ -132,7 +132,7 @@ pub(super) fn is_probed(view: &EtcdView<'_>, host: &str) -> bool {
 }
 
 /// Returns the salvage as a remediation. With holes, the backup store or a snapshot comes first if it lacks fewer writes
-/// than the salvage has objects in doubt.
+/// than the salvage has objects in doubt, or if that is not known.
 pub(super) fn ways(view: &EtcdView<'_>, (host, found): Source<'_>) -> Vec<Remedy> {
     let stored = view.status.stored.map(|it| {
         let command = format!("{PLAY} {}", view.status.newest_stored());
@@ -145,8 +145,8 @@ pub(super) fn ways(view: &EtcdView<'_>, (host, found): Source<'_>) -> Vec<Remedy
     let names = view.wanted.confirmed_repairs.iter().map(String::as_str).chain([HOLES]);
     let command = format!("{PLAY} {}", confirming(names).unwrap_or_default());
     let salvage = Remedy::from("read the report, then salvage what is readable").by(command);
-    let snapshot =
-        no_data::newest_snapshot(view).and_then(|it| Some((it.revision?, no_data::snapshot(view))));
+    let snapshot = no_data::newest_snapshot(view)
+        .map(|it| (it.revision.unwrap_or(found.revision), no_data::snapshot(view)));
     let lacks = |(revision, way)| (u64::try_from(found.revision - revision).unwrap_or(0), way);
     let mut ways: Vec<_> = stored.into_iter().chain(snapshot).map(lacks).collect();
     ways.push((holes.doubtful, salvage.losing(loss(view, host, found))));

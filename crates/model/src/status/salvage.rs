@@ -41,7 +41,7 @@ pub struct Holes {
     pub reason: String,
     /// The numbers of objects that are certain, uncertain and missing, in words.
     pub summary: String,
-    /// How many are not certain.
+    /// How many are not certain; `u64::MAX` if none is, because any number may then be lost.
     pub doubtful: u64,
     /// The path of the report on this machine.
     pub report: String,

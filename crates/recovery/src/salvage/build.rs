@@ -223,7 +223,7 @@ impl Work<'_> {
         Ok(Holes {
             reason: reason.to_owned(),
             summary,
-            doubtful: uncertain + missing,
+            doubtful: if certain == 0 { u64::MAX } else { uncertain + missing },
             report: text(path.display()),
         })
     }
