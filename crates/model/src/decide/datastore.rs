@@ -77,15 +77,6 @@ fn salvaged(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, RefusalBuild
         return Ok(None);
     }
     salvage::must_be_confirmed(view, host, found)?;
-    // The files do not show that their log was deleted, but a backup may.
-    let is_behind = view.status.stored.is_some_and(|it| it.revision > found.revision);
-    if is_behind && found.holes.is_none() && view.wanted.restore_from.as_deref() != Some(host) {
-        let own = Remedy::from(format!("to keep the data of {host}"))
-            .by(format!("-e rr_restore_from={host}"));
-        let refusal =
-            RefusalBuilder::new("I-30", "the backup has writes that the damaged database lacks");
-        return Err(refusal.ways(salvage::ways(view, (host, found))).remedy(own));
-    }
     let caveat = "the damaged database is kept next to it".to_owned();
     let repair = HostRepair { caveat, units: vec![unit], ..HostRepair::new(host, what, fix) };
     let mut draft = host_repairs::planned(vec![repair]);

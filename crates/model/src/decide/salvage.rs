@@ -134,9 +134,11 @@ pub(super) fn is_probed(view: &EtcdView<'_>, host: &str) -> bool {
 /// Returns the salvage as a remediation. With holes, the backup store or a snapshot comes first if it lacks fewer writes
 /// than the salvage has objects in doubt, or if that is not known.
 pub(super) fn ways(view: &EtcdView<'_>, (host, found): Source<'_>) -> Vec<Remedy> {
-    let stored = view.status.stored.map(|it| {
+    // The revision of a backup of SQLite is not known.
+    let of_sqlite = (!view.has_etcd() && view.status.key_file.is_some()).then_some(found.revision);
+    let stored = view.status.stored.map(|it| it.revision).or(of_sqlite).map(|revision| {
         let command = format!("{PLAY} {}", view.status.newest_stored());
-        (it.revision, Remedy { command, ..no_data::backup(view) })
+        (revision, Remedy { command, ..no_data::backup(view) })
     });
     let Some(holes) = &found.holes else {
         let newer = stored.filter(|(revision, _)| *revision > found.revision);
