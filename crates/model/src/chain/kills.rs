@@ -67,9 +67,11 @@ pub(super) fn blamed_limit(node: &Node<'_>, pod: Pod) -> Option<String> {
     Some(format!("{LIMIT} {}", node.specs(pod).next()?.memory_limit()?))
 }
 
-/// Returns the pod's memory limit for the evidence of a kill for which no reason is on record.
+/// Returns the pod's memory limit for the evidence of a kill for which no reason is on record. The runtime records an
+/// exit only some time after it, so a pod that keeps restarting may have none.
 pub(super) fn suspected_limit(node: &Node<'_>, pod: Pod) -> Option<String> {
-    exit(node, pod).filter(|it| it.has_status(KILLED))?;
+    let restarts = node.kube.logs.get(pod.name()).is_some_and(|it| it.restarts > 0);
+    exit(node, pod).map_or(restarts, |it| it.has_status(KILLED)).then_some(())?;
     Some(format!("it has a memory limit of {}", node.specs(pod).next()?.memory_limit()?))
 }
 
