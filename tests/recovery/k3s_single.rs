@@ -135,7 +135,7 @@ async fn a_server_with_sqlite_comes_back_from_its_backup() {
     typed(&lab, "backup create").exits(3).says("is damaged");
     follow(&lab, &diagnosis).await;
 
-    on(&lab, &format!("systemctl stop k3s; rm {DB}/state.db*")).await;
+    on(&lab, &format!("systemctl stop k3s; rm -f {DB}/state.db {DB}/state.db-*")).await;
     lab.recover(&[]).exits(3).says("state.db is missing");
 
     let external =
