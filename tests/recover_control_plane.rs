@@ -431,6 +431,7 @@ fn what_changes_anything_for_good_says_so_and_how_it_is_undone() {
                 "etcd_service" | "service" => state == "stopped",
                 "embedded_etcd" => state == "reset",
                 "kube_node" => state == "absent",
+                "salvage" => ["stopped", "held", "undone"].contains(&state),
                 "pki" => task.args["action"] == "forget",
                 "host_repair" | "restore_files" => true,
                 // None of its arguments says what a program does.

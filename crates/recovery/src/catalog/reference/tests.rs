@@ -142,7 +142,7 @@ fn every_variable_in_a_playbook_is_declared_for_it() {
 
 #[test]
 fn every_variable_that_the_program_reads_is_declared() {
-    let other_words = "all container docker embedded etcd false host kind kubeadm lb no off on process scale server snake_case stacked true ungrouped yes";
+    let other_words = "all container db directory docker embedded etcd false host kind kubeadm lb log no off on process salvage salvages scale server snake_case stacked true ungrouped yes";
     let mut missing = literals();
     assert!(missing.contains("rr_fence_confirmed"));
     missing.retain(|name| other_words.split(' ').all(|word| word != name));
