@@ -94,10 +94,23 @@ fn systemd(line: &str) -> &str {
     line.split_once(".service: ").filter(|(unit, _)| !unit.contains(' ')).map_or(line, |it| it.1)
 }
 
+/// Returns the runtime's status in the output of `container_log`.
+fn status(lines: &[&str]) -> Option<Value> {
+    serde_json::from_str(value(lines, "status")?).ok()
+}
+
+/// Returns whether the runtime has the container's exit on record; `None` if it gave no status.
+pub(super) fn has_exited(lines: &[&str]) -> Option<bool> {
+    let status = status(lines)?;
+    Some(
+        status["ExitCode"].as_i64()? != 0
+            || status["Reason"].as_str().is_some_and(|it| !it.is_empty()),
+    )
+}
+
 /// Parses the output of `container_log`; `None` unless the container failed.
 pub(super) fn of_container(lines: &[&str]) -> Option<Exit> {
-    let status: Value =
-        value(lines, "status").and_then(|json| serde_json::from_str(json).ok()).unwrap_or_default();
+    let status = status(lines).unwrap_or_default();
     let status = match (status["Reason"].as_str(), status["ExitCode"].as_i64()) {
         (Some("OOMKilled"), _) => Some(OUT_OF_MEMORY.to_owned()),
         // The runtime reports `Unknown` for containers that were running when the host went down.

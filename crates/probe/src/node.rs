@@ -220,6 +220,9 @@ fn upgrade(line: &str) -> Option<(i64, String)> {
 }
 
 /// Returns each pod's last exit. If the container is running, that exit is in the log before the newest.
+///
+/// `processes` was read at another moment than the logs, so the runtime's status counts where there is one: a container
+/// may have exited since, or so recently that its exit is not on record yet.
 fn container_exits(
     sections: &Sections<'_>,
     processes: &IndexMap<String, i64>,
@@ -231,7 +234,10 @@ fn container_exits(
         }
     }
     let last = |(pod, logs): (&str, Vec<&[&str]>)| {
-        let runs = processes.contains_key(pod.trim_end_matches("-manager"));
+        let was_seen = processes.contains_key(pod.trim_end_matches("-manager"));
+        let runs = exits::has_exited(logs[0]).map_or(was_seen, |exited| {
+            !exited && (was_seen || exits::of_container(logs[0]).is_none())
+        });
         let lines = logs.get(usize::from(runs))?;
         let age: i64 = value(lines, "age")?.parse().ok()?;
         let exit = exits::of_container(lines).filter(|_| !runs || age < RECENT)?;
@@ -316,5 +322,32 @@ fn dry_run(lines: &[&str]) -> DryRun {
         _ if has(&["denied", "(Forbidden)", "is invalid", "dry run"]) => DryRun::Denied(text()),
         _ if error.contains("from server") && !has(&["(Timeout)"]) => DryRun::Failed(text()),
         _ => DryRun::Unanswered,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kill_is_found_whenever_it_falls_between_the_commands_of_the_probe() {
+        let log = |attempt: u8, code: u8, reason: &str| {
+            format!(
+                "== container etcd\n|attempt /pod/{attempt}.log\n|age 1\n\
+                 |status {{\"ExitCode\":{code},\"Reason\":\"{reason}\"}}\n"
+            )
+        };
+        let exit = |logs: &[String], was_seen: bool| {
+            let text = logs.concat() + "== end\n";
+            let processes = was_seen.then(|| ("etcd".to_owned(), 1)).into_iter().collect();
+            container_exits(&Sections::parse(&text).unwrap(), &processes).shift_remove("etcd")
+        };
+        for was_seen in [false, true] {
+            // The kubelet has already removed the container before it.
+            assert!(exit(&[log(2, 137, "OOMKilled")], was_seen).unwrap().lacked_memory());
+            let unrecorded = [log(2, 0, ""), log(1, 137, "OOMKilled")];
+            assert!(exit(&unrecorded, was_seen).unwrap().lacked_memory());
+            assert_eq!(exit(&[log(2, 0, "Completed"), log(1, 137, "OOMKilled")], was_seen), None);
+        }
     }
 }
