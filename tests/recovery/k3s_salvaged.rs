@@ -64,6 +64,7 @@ async fn holes_are_confirmed(lab: &Rehearsal) {
     typed(lab, RECOVER).exits(3).says("confirmed by name");
     typed(lab, &format!("{RECOVER} -e rr_repair=holes"))
         .exits(6)
+        .says("data loss: the objects on the lost pages")
         .says("Kubernetes reads all")
         .says("I-36");
     on(lab, "k3s kubectl get namespace default && ! k3s kubectl get configmap lost && k3s kubectl create namespace new").await;

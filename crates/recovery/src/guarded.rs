@@ -4,7 +4,7 @@ use rrecover_model::decide;
 use rrecover_model::decide::restore_after;
 use rrecover_model::decision::{Action, Decision, Refusal, WantedCluster};
 use rrecover_model::guard::{Change, Guard, Loss};
-use rrecover_model::status::ClusterStatus;
+use rrecover_model::status::{ClusterStatus, Holes};
 
 /// A decision that has passed the guard's data-loss checks, and may run once the operator confirms it.
 pub(super) struct Guarded {
@@ -28,6 +28,12 @@ pub(super) fn guarded(
         // Inserted first, because the last warnings are dropped if they do not fit on the screen.
         plan.decision.warnings.insert(0, caveat.to_owned());
     }
+    let etcd = &plan.decision.etcd;
+    // A server that restores its own datastore has no `restore` that would name the holes.
+    if etcd.restore.is_none() && etcd.salvage.as_ref().is_some_and(|it| it.salvaged.holes.is_some())
+    {
+        plan.decision.losses.push(Holes::LOSS.to_owned());
+    }
     let Some(guard) = guard else { return Ok(plan) };
     guard.observe(status);
     let decision = &mut plan.decision;
@@ -39,10 +45,10 @@ pub(super) fn guarded(
         way_out: veto.ways.iter().map(ToString::to_string).collect(),
     })?;
     // Avoids a duplicate warning: the restore's `expected_loss` already covers writes newer than the restored data.
-    let said =
-        decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());
+    let said = !decision.losses.is_empty()
+        || decision.etcd.restore.as_ref().is_some_and(|restore| !restore.expected_loss.is_empty());
     let unsaid = allowed.losses.iter().filter(|loss| loss.host.is_some() || !said);
-    decision.losses = unsaid.map(ToString::to_string).collect();
+    decision.losses.extend(unsaid.map(ToString::to_string));
     decision.etcd.revision_limits = allowed.revision_limits;
     plan.losses = allowed.losses;
     if decision.action.looks_again() {

@@ -10,7 +10,7 @@ use crate::etcd_view::{EtcdNode, EtcdView, best_salvage, may_salvage, seen};
 use crate::goal::Goal;
 use crate::quorum_options::{fenced, is_survivor, survivors};
 use crate::replica::Replica;
-use crate::status::{Salvage, Salvaged};
+use crate::status::{Holes, Salvage, Salvaged};
 use crate::words::{PLAY, listed};
 
 /// The name with which the operator confirms a salvage with holes.
@@ -161,7 +161,7 @@ pub(super) fn loss(view: &EtcdView<'_>, host: &str, found: &Salvaged) -> String 
     let etcd = view.status.hosts.get(host).and_then(|it| it.etcd.as_ref());
     let voters = view.quorum.voters.max(view.wanted.hosts.len());
     match &found.holes {
-        Some(_) => "the objects on the lost pages, or their last changes".to_owned(),
+        Some(_) => Holes::LOSS.to_owned(),
         None if etcd
             .is_some_and(|etcd| Replica { host, etcd }.salvages_all(view.status, voters)) =>
         {

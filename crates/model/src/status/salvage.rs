@@ -47,6 +47,11 @@ pub struct Holes {
     pub report: String,
 }
 
+impl Holes {
+    /// Describes what such a salvage may lose.
+    pub const LOSS: &str = "the objects on the lost pages, or their last changes";
+}
+
 /// The marks that a salvage has left on its host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
