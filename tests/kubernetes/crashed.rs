@@ -38,7 +38,7 @@ pub(crate) async fn containerd_starts_again_without_its_database(cluster: &Rehea
     keeps_exiting(cluster, "containerd").await;
     cluster.recover(&[]).exits(3).says("containers still run");
     cluster
-        .recover(&["--identity=backup.key", &format!("-err_repair={DATABASE}")])
+        .recover(&["--identity=backup.key", &format!("-err_repair={DATABASE},containers/node1")])
         .exits(0)
         .says("VERIFIED");
     let left = "pgrep -cx etcd; ls /var/lib/containerd/rrecover-*/io.containerd.metadata.v1.bolt";

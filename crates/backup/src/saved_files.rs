@@ -116,6 +116,20 @@ pub(super) fn record_header(record: &Record) -> io::Result<Vec<u8>> {
     Ok(builder.get_ref().clone())
 }
 
+/// The length of an ELF header up to its architecture, in bytes.
+const ELF_HEADER: usize = 20;
+
+/// Returns the architecture of a binary, as `uname -m` prints it.
+fn machine(header: &[u8; ELF_HEADER]) -> Option<&'static str> {
+    match header.strip_prefix(b"\x7fELF")? {
+        [.., 62, 0] => Some("x86_64"),
+        [.., 183, 0] => Some("aarch64"),
+        [.., 21, 0] => Some("ppc64le"),
+        [.., 0, 22] => Some("s390x"),
+        _ => None,
+    }
+}
+
 /// Reads a host's archive of files.
 pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
     let mut found = HostArchive { path: path.display().to_string(), ..HostArchive::default() };
@@ -144,6 +158,10 @@ pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
             let text = String::from_utf8_lossy(&bytes);
             found.manifests.extend(text.contains("containers").then(|| manifest(&name, &text)));
             found.contents.insert(name.clone(), describe(digest(&bytes), &text));
+        } else if found.machine.is_none() {
+            let mut header = [0; ELF_HEADER];
+            entry.read_exact(&mut header)?;
+            found.machine = machine(&header).map(str::to_owned);
         }
         found.files.push(name);
     }
@@ -160,6 +178,15 @@ pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_archive_has_the_architecture_of_its_binaries() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let mut builder = tar::Builder::new(file.reopen().unwrap());
+        builder.append_path_with_name("/bin/bash", "bin/bash").unwrap();
+        builder.finish().unwrap();
+        assert_eq!(list(file.path()).unwrap().machine.unwrap(), std::env::consts::ARCH);
+    }
 
     #[test]
     fn an_archive_has_its_record_and_tar_sees_only_the_files() {

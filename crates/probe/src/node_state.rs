@@ -31,6 +31,7 @@ pub(super) fn runtime_database(sections: &Sections<'_>) -> Option<RuntimeDatabas
         root: field("root")?.to_owned(),
         state: field("state")?.to_owned(),
         error: quoted(field("error")?)?,
+        others: values(sections.lines("runtime_database"), "other").map(str::to_owned).collect(),
     })
 }
 
@@ -101,7 +102,12 @@ mod tests {
         let panic = format!("{start}panic: bad page\n\ngoroutine 1 [running]:\n");
         let torn = format!("{panic}go.etcd.io/bbolt.Open()\n");
         let invalid = "time=\"1\" level=warning msg=\"failed to load plugin io.containerd.metadata.v1.bolt\" error=\"invalid database\"";
+        let lost = "level=error msg=\"RunPodSandbox failed\" error=\"parent snapshot sha256:1 does not exist\"\n";
+        let works = "level=info msg=\"StartContainer for 1 returns successfully\"\n";
         for (log, file) in [
+            (format!("{start}{booted}{}", lost.repeat(3)), "metadata.db"),
+            (format!("{start}{booted}{lost}"), ""),
+            (format!("{start}{booted}{}{works}", lost.repeat(3)), ""),
             (torn.clone(), "meta.db"),
             (format!("{torn}{start}"), "meta.db"),
             (format!("{start}{invalid}\n{booted}"), "meta.db"),
@@ -111,6 +117,15 @@ mod tests {
         ] {
             assert_eq!(blamed(&log), file, "{log}");
         }
+    }
+
+    #[test]
+    fn the_other_namespaces_of_containerd_are_listed_once() {
+        let setup = "mkdir -p io.containerd.metadata.v1.bolt; touch io.containerd.metadata.v1.bolt/meta.db
+            for one in ./k8s.io ./moby run/moby run/default; do mkdir -p ${one%/*}/io.containerd.runtime.v2.task/${one#*/}; done";
+        let text = output(setup, "metadata: invalid database", "runtime_database . run <log");
+        let found = runtime_database(&Sections::parse(&text).unwrap()).unwrap();
+        assert_eq!(found.others, ["default", "moby"]);
     }
 
     #[test]

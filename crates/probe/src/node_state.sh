@@ -26,10 +26,12 @@ checkpoints() {
 }
 
 # runtime_database ROOT STATE: reads containerd's log, and prints the database that its last start has failed to read.
-# A panic names no file, so its first stack trace has to show the database library.
+# A panic names no file, so its first stack trace has to show the database library. An ordinary pull can miss a snapshot
+# too, so that counts only if it repeats, and no container has started since.
 runtime_database() {
 	found=$(awk '
-		/msg="starting containerd"/ { earlier = error == "" ? earlier : which " " error; error = panic = "" }
+		/msg="starting containerd"/ { earlier = error == "" ? earlier : which " " error; error = panic = ""; missed = 0 }
+		/StartContainer .* returns successfully/ { if (missed) error = ""; missed = 0 }
 		/msg="containerd successfully booted/ { earlier = "" }
 		/^(panic|fatal error): / { panic = $0; stacks = 0; which = "metadata" }
 		/^goroutine / && ++stacks > 1 { panic = "" }
@@ -38,7 +40,7 @@ runtime_database() {
 		/level=info/ { next }
 		/metadata.*(invalid database|checksum error|file size too small)/ { which = "metadata"; error = $0 }
 		/failed to open database file: (invalid database|checksum error|file size too small|version mismatch)/ ||
-			/parent snapshot [^ ]* does not exist|missing parent .* bucket|snapshots\/[0-9]*: file exists/ { which = "snapshotter"; error = $0 }
+			/parent snapshot [^ ]* does not exist|missing parent .* bucket|snapshots\/[0-9]*: file exists/ && ++missed > 2 { which = "snapshotter"; error = $0 }
 		END { print substr(error == "" ? earlier : which " " error, 1, 1200) }')
 	case $found in
 	metadata*) path=$1/io.containerd.metadata.v1.bolt/meta.db ;;
@@ -51,4 +53,10 @@ runtime_database() {
 	[ -f "$path" ] || return 0
 	section runtime_database
 	printf '|%s\n' "path $path" "root $1" "state $2" "error ${found#* }"
+	{
+		for other in "$1"/io.containerd.runtime.v2.task/* "$2"/io.containerd.runtime.v2.task/*; do
+			[ ! -d "$other" ] || echo "${other##*/}"
+		done
+		[ "$1" != /var/lib/containerd ] || [ ! -d /var/lib/nerdctl ] || echo nerdctl
+	} | sort -u | sed '/^k8s.io$/d; s/^/|other /'
 }

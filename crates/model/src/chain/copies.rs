@@ -77,11 +77,20 @@ impl<'a> Host<'a> {
             .then_some(archive)
     }
 
+    /// Returns the binaries of the newest backup, unless they are for another architecture.
+    pub(super) fn saved_programs(&self) -> impl Iterator<Item = &'a HostArchive> + use<'a> {
+        let own = self.status.and_then(|it| it.kube()).map(|it| &it.machine);
+        let programs = self.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
+        programs.filter(move |it| {
+            let both = own.filter(|own| !own.is_empty()).zip(it.machine.as_ref());
+            both.is_none_or(|(own, saved)| own == saved)
+        })
+    }
+
     /// Returns the archive of the newest backup that has this file of the host, or this binary.
     pub(super) fn archive_with(&self, path: &str) -> Option<&'a HostArchive> {
-        let programs = self.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
-        let mut archives =
-            self.archive().into_iter().chain(programs.filter(|_| self.is_binary(path)));
+        let programs = self.saved_programs().filter(|_| self.is_binary(path));
+        let mut archives = self.archive().into_iter().chain(programs);
         archives.find(|archive| archive.files.iter().any(|file| file == path))
     }
 

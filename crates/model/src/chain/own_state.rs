@@ -116,12 +116,18 @@ pub(super) fn doubt(host: &Host<'_>, path: &str) -> Option<&'static str> {
     }
 }
 
+/// What the kubelet's error about a sandbox says if containerd's databases are the cause.
+const DATABASE_WORDS: [&str; 3] = ["snapshot", "database", "bucket"];
+
 /// Returns containerd's damaged database, unless this run has moved it aside.
 pub(super) fn runtime_database<'a>(host: &Host<'a>) -> Option<&'a RuntimeDatabase> {
     let kube = host.status?.kube()?;
     let (facts, mut repaired) = (&*kube.facts, host.cluster.wanted.repaired.iter());
     let was_cleared = repaired
         .any(|it| it.host == host.name && matches!(it.fix, RepairAction::ClearRuntime { .. }));
+    let is_about_it = |error: &String| {
+        error.contains("CreatePodSandbox") && DATABASE_WORDS.iter().any(|it| error.contains(it))
+    };
     // A running containerd that cannot read one image still starts the other pods.
     let fails = facts.server.is_some()
         || kube
@@ -130,9 +136,11 @@ pub(super) fn runtime_database<'a>(host: &Host<'a>) -> Option<&'a RuntimeDatabas
             .is_some_and(|(_, it)| matches!(it, Unit::Activating | Unit::Failed))
         || facts.runtime.started.is_none_or(|at| facts.now - at < JUST_STARTED)
         || facts.cri_error.is_some()
-        || facts.kubelet_errors.iter().any(|it| it.contains("CreatePodSandbox"))
+        || facts.kubelet_errors.iter().any(is_about_it)
         || host.node().is_some_and(|node| super::containers::unstarted(&node).next().is_some());
-    facts.runtime_database.as_ref().filter(|_| fails && !was_cleared)
+    // The log of a stopped server may be old, so it is started first.
+    let is_stopped = facts.server.as_ref().is_some_and(|it| it.state == Unit::Inactive);
+    facts.runtime_database.as_ref().filter(|_| fails && !was_cleared && !is_stopped)
 }
 
 /// Returns the fault of a containerd that fails to read its database.

@@ -31,6 +31,9 @@ pub struct RuntimeDatabase {
     /// containerd's directory of running containers.
     pub state: String,
     pub error: String,
+    /// containerd's users besides Kubernetes: its other namespaces, and nerdctl.
+    #[serde(default)]
+    pub others: Vec<String>,
 }
 
 /// The containers of a static pod that the runtime was asked to stop, while their sandbox stayed.

@@ -42,6 +42,9 @@ pub struct HostArchive {
     /// What the host last ran before the backup.
     #[serde(skip)]
     pub record: Option<Record>,
+    /// The architecture of its binaries, as `uname -m` prints it; `None` if that is not known.
+    #[serde(skip)]
+    pub machine: Option<String>,
 }
 
 impl HostArchive {

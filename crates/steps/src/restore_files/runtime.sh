@@ -37,6 +37,8 @@ clear_runtime() {
 	printf '%s %s %s\n' "$1" "$2" "$aside" >>"$directory/runtime"
 	sync_disks "$directory"
 	for path in "$3"/io.containerd.*; do [ ! -e "$path" ] || mv -- "$path" "$aside/"; done
+	# With this cache, k3s and RKE2 skip the archives of images that they have imported before.
+	[ ! -s "${3%/*}/images/.cache.json" ] || : >"${3%/*}/images/.cache.json"
 	sync_disks "$3"
 }
 

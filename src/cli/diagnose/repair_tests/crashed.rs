@@ -9,6 +9,7 @@ use rrecover_model::decision::{Action, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
 use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
+use rrecover_model::kube::saved::HostArchive;
 use rrecover_model::status::Unit;
 
 const PODS: [&str; 4] = ["etcd", API, "kube-controller-manager", "kube-scheduler"];
@@ -104,11 +105,20 @@ fn the_database_of_containerd_needs_its_name() {
     let mut scene = unstarted("");
     scene.host("node1").runtime = Some(("containerd".into(), Unit::Activating));
     let [path, root, state, error] = ["/c/meta.db", "/c", "/run/c", "panic"].map(String::from);
-    scene.facts().runtime_database = Some(RuntimeDatabase { path, root, state, error });
+    let database = RuntimeDatabase { path, root, state, error, others: Vec::new() };
+    scene.facts().runtime_database = Some(database.clone());
     assert_says(&scene, &["cannot read /c/meta.db", "-e rr_repair=/c/meta.db"]);
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert!(scene.confirming(&["/c/meta.db"])[0].contains("databases and images aside"));
     assert!(scene.status.lacks_programs(), "the run needs the backup's images afterwards");
+
+    scene.facts().has_containers = true;
+    scene.facts().runtime_database =
+        Some(RuntimeDatabase { others: vec!["moby".into()], ..database });
+    let names = ["/c/meta.db", "containers/node1", "moby/node1"];
+    assert_says(&scene, &[&names.join(",")]);
+    assert_eq!(scene.confirming(&names[..2]), NOTHING);
+    assert_eq!(scene.confirming(&names).len(), 1);
 }
 
 #[test]
@@ -129,6 +139,9 @@ fn without_a_source_of_its_images_etcd_is_not_started() {
     let mut scene = scene.with_backup();
     scene.wanted.saved_files.as_mut().unwrap().images = Some("/images.tar".into());
     assert!(scene.confirming(&[])[0].starts_with("import the images of the newest backup"));
+    let other = HostArchive { machine: Some("s390x".into()), ..HostArchive::default() };
+    scene.wanted.saved_files.as_mut().unwrap().programs = vec![other];
+    assert_eq!(decide(&scene.wanted, &scene.status).unwrap_err().rule, "I-03");
 }
 
 #[test]

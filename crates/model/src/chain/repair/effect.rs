@@ -236,9 +236,7 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
         RepairAction::MoveAside { path } => {
             all.extend(own_state::doubt(host, path).map(|why| (path.clone(), why.to_owned())));
         }
-        RepairAction::ClearRuntime { database, .. } if host.facts().any(|it| it.has_containers) => {
-            all.push((database.clone(), "containers still run, and are stopped".to_owned()));
-        }
+        RepairAction::ClearRuntime { .. } => all.extend(super::runtime::victims(host)),
         _ => {}
     }
     let cluster = host.cluster;

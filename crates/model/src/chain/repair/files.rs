@@ -136,7 +136,7 @@ fn from_record(host: &Host<'_>, path: &str) -> Option<HostRepair> {
 /// Like [`restore`] for a unit's file that systemd no longer knows, or a binary that is not found. The copies tell the whole path.
 pub(super) fn restore_named(host: &Host<'_>, end: &str) -> Option<HostRepair> {
     let of_peers = host.peers().flat_map(|peer| peer.kube.facts.changed.keys());
-    let programs = host.cluster.wanted.saved_files.iter().flat_map(|saved| &saved.programs);
+    let programs = host.saved_programs();
     let saved = host.archive().into_iter().chain(programs).flat_map(|archive| &archive.files);
     let recorded = host.record().into_iter().flat_map(|record| record.files.keys());
     let mut paths = recorded

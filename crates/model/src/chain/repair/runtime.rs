@@ -22,6 +22,25 @@ pub(super) fn cleared(host: &Host<'_>, unit: &str) -> Option<HostRepair> {
     Some(HostRepair { caveat, ..HostRepair::new(&host.name, what, fix) })
 }
 
+/// Returns what else [`cleared`] takes away, each with the name that confirms it. The names have the host's, because
+/// the database's path is the same on all hosts.
+pub(super) fn victims(host: &Host<'_>) -> Vec<(String, String)> {
+    let mut all = Vec::new();
+    if host.facts().any(|it| it.has_containers) {
+        let why = "containers still run, and are stopped, etcd and the API server too. They start again only once their \
+                   images are back, and their host ports may need a reboot";
+        all.push((format!("containers/{}", host.name), why.to_owned()));
+    }
+    let others = own_state::runtime_database(host).into_iter().flat_map(|it| &it.others);
+    all.extend(others.map(|name| {
+        let why = format!(
+            "`{name}` uses this containerd too, and nothing brings its containers and images back"
+        );
+        (format!("{name}/{}", host.name), why)
+    }));
+    all
+}
+
 /// Brings back runc or the shim. The runtime executes them for each container, so it needs no restart.
 pub(super) fn helpers(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let repair = |(path, damage): (&String, &str)| match damage {
@@ -70,7 +89,10 @@ fn names(facts: &NodeFacts, text: &str) -> bool {
 
 /// Imports the images of the newest backup. `wanted` names those that are needed.
 pub(super) fn saved_images(host: &Host<'_>, wanted: &str) -> Option<HostRepair> {
-    let archive = host.cluster.wanted.saved_files.as_ref()?.images.clone()?;
+    let saved = host.cluster.wanted.saved_files.as_ref()?;
+    // They are from the same host as the binaries.
+    let fits = host.saved_programs().count() == saved.programs.len();
+    let archive = saved.images.clone().filter(|_| fits)?;
     let what = format!("import the images of the newest backup, to get {wanted}");
     Some(HostRepair::new(&host.name, what, RepairAction::SavedImages { archive }))
 }
