@@ -413,6 +413,9 @@ fn missing(source: &str) -> Problem {
     }
 }
 
+/// The extensions of YAML files.
+const YAML: [&str; 3] = ["yml", "yaml", "json"];
+
 /// Reads a file as YAML where it can be YAML, else as INI: the order in which Ansible tries.
 pub(super) fn read(
     name: &str,
@@ -425,9 +428,9 @@ pub(super) fn read(
     if let Some(groups) = script::printed(text) {
         return script::read_file(name, source, groups, tree).map(|()| FileKind::Listing);
     }
-    let certainly_yaml =
-        matches!(extension, Some("yml" | "yaml" | "json")) || looks_like_yaml(text);
-    if !certainly_yaml && extension.is_some() {
+    let certainly_yaml = extension.is_some_and(|it| YAML.contains(&it)) || looks_like_yaml(text);
+    // Ansible reads `hosts.YML` as INI, so such a file may be either.
+    if !certainly_yaml && extension.is_some_and(|it| !YAML.contains(&&*it.to_lowercase())) {
         return as_ini(tree);
     }
     match files::document(name, text) {
@@ -444,7 +447,10 @@ pub(super) fn read(
 fn looks_like_yaml(text: &str) -> bool {
     let mut lines =
         text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
-    lines.next().is_some_and(|line| line == "---" || line.ends_with(':'))
+    // An IPv6 address may end with a colon too.
+    let has_key =
+        |line: &str| line.split_once(": ").is_some_and(|(key, _)| !key.contains([':', ' ', '=']));
+    lines.next().is_some_and(|line| line == "---" || line.ends_with(':') || has_key(line))
 }
 
 /// Whether Ansible would run this file.

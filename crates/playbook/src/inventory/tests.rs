@@ -457,3 +457,21 @@ fn the_file_that_k0sctl_builds_clusters_from_is_an_inventory() {
     let error = load(&write(directory.path(), "other.yaml", &unknown)).unwrap_err();
     assert!(error.to_string().contains("other.yaml:19"), "{error}");
 }
+
+#[test]
+fn the_case_of_an_extension_does_not_matter() {
+    let directory = tempfile::tempdir().unwrap();
+    let named = format!("cluster_name: shop\n{OF_RKE}");
+    for (name, text, group, hosts) in [
+        ("cluster.YML", OF_RKE, "rke", 2),
+        ("named.Yml", &named, "rke", 2),
+        ("k0sctl.YAML", OF_K0SCTL, "k0s", 3),
+        ("hosts.JSON", r#"{"etcd": {"hosts": {"one": null}}}"#, "etcd", 1),
+        ("ini.YML", "[etcd]\none\n", "etcd", 1),
+    ] {
+        let inventory = load(&write(directory.path(), name, text)).unwrap();
+        assert_eq!(inventory.group_hosts(group).len(), hosts, "{name}");
+    }
+    let broken = named.replace("[controlplane, etcd]", "[controlplane");
+    assert_eq!(problems("cluster.YML", &broken), problems("cluster.yml", &broken));
+}

@@ -57,20 +57,21 @@ impl Module for RkeState {
         let exchange = |text: &str| {
             old.iter().fold(text.to_owned(), |text, (name, old)| exchanged(&text, old, &new[name]))
         };
-        for path in [file.clone(), kubeconfig(&file, "yml"), kubeconfig(&file, "yaml")] {
-            if path.exists() {
-                replace(&path, exchange, &context.run_dir)
-                    .map_err(|error| failed(&path, &error))?;
-            }
+        // The state file is last, because a run that is resumed looks only at that.
+        for path in kubeconfigs(&file).iter().chain([&file]) {
+            replace(path, exchange, &context.run_dir).map_err(|error| failed(path, &error))?;
         }
         Ok(Outcome::changed(format!("renewed {names}")))
     }
 }
 
-/// The administrator's kubeconfig, which RKE names after its own file.
-fn kubeconfig(state: &Path, extension: &str) -> PathBuf {
-    let name = state.file_stem().unwrap_or_default().to_string_lossy();
-    state.with_file_name(format!("kube_config_{name}.{extension}"))
+/// Finds the administrator's kubeconfig, which RKE names after its own file, whatever its extension.
+fn kubeconfigs(state: &Path) -> Vec<PathBuf> {
+    let stem = format!("kube_config_{}", state.file_stem().unwrap_or_default().to_string_lossy());
+    let directory = std::fs::read_dir(state.with_file_name(".")).into_iter().flatten().flatten();
+    let is_named =
+        |path: &PathBuf| path.file_stem().is_some_and(|it| *it == *stem) && path.is_file();
+    directory.map(|entry| entry.path()).filter(is_named).collect()
 }
 
 /// The certificates in the desired and current state that expire within `days` days, except CAs.

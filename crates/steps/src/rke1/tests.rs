@@ -21,7 +21,7 @@ async fn what_ended_is_renewed_in_both_files_and_all_else_stays() {
         let both = json!({"rkeConfig": {"nodes": []}, "certificatesBundle": bundle});
         serde_json::to_string_pretty(&json!({"desiredState": both, "currentState": both})).unwrap()
     };
-    let (file, kubeconfig) = (place.join("prod.rkestate"), place.join("kube_config_prod.yml"));
+    let (file, kubeconfig) = (place.join("prod.rkestate"), place.join("kube_config_prod.YML"));
     let args = json!({"file": file, "authorities": {"one": [place.join("ca.crt")]}});
     let run = async || task(&context("one", place), "rke_state", args.clone()).await.unwrap();
     let missing = run().await;
