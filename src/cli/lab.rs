@@ -84,7 +84,7 @@ pub enum Flavour {
     Okd3,
     /// etcd as the OpenShift 4 operator lays it out
     Openshift4,
-    /// etcd as RKE 1 lays it out
+    /// etcd as RKE 1 lays it out; with `--control-plane` or `--workers`, a cluster that `rke up` builds
     Rke1,
     /// etcd in k3s servers
     K3s,
@@ -154,10 +154,13 @@ impl KubeArgs {
         self.plain_kubeadm || self.packaged
     }
 
-    /// The release that was chosen, or the default of a packaged lab.
+    /// The release that was chosen, or the default of a packaged lab or of RKE.
     fn release(&self) -> Option<KubernetesRelease> {
         let needs_default = self.packaged && self.kubernetes.is_none();
-        self.release.or(needs_default.then_some(KubernetesRelease::V1_33))
+        let runs_rke =
+            self.flavour == Flavour::Rke1 && self.control_plane.or(self.workers).is_some();
+        let default = needs_default.then_some(KubernetesRelease::V1_33);
+        self.release.or(default).or(runs_rke.then_some(KubernetesRelease::V1_30))
     }
 
     /// The Kubernetes, if the flavour has one; options about it need that flavour.
@@ -176,14 +179,13 @@ impl KubeArgs {
         let given = given.into_iter().find(|(_, given)| *given);
         match (self.flavour, given) {
             (Flavour::Kube, _)
-            | (Flavour::Okd3, Some(("--control-plane" | "--workers" | "--haproxy", _))) => {
-                Ok(Some(Kubernetes {
-                    control_plane: self.control_plane.unwrap_or(3),
-                    workers: self.workers.unwrap_or(1),
-                    stacked_etcd: self.stacked_etcd || self.is_plain(),
-                    haproxy: self.haproxy,
-                }))
-            }
+            | (Flavour::Okd3, Some(("--control-plane" | "--workers" | "--haproxy", _)))
+            | (Flavour::Rke1, Some(("--control-plane" | "--workers", _))) => Ok(Some(Kubernetes {
+                control_plane: self.control_plane.unwrap_or(3),
+                workers: self.workers.unwrap_or(1),
+                stacked_etcd: self.stacked_etcd || self.is_plain(),
+                haproxy: self.haproxy,
+            })),
             (_, None) => Ok(None),
             (_, Some((option, _))) => {
                 let reason = format!("`{option}` needs Kubernetes; add `--flavour kube`");

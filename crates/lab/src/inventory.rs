@@ -1,7 +1,7 @@
 //! Writes the lab's Kubespray-style inventory and its OpenSSH files.
 
 use super::state::{Host, Role, State, write};
-use super::{LabError, Layout, Spec, kubespray};
+use super::{LabError, Layout, Spec, kubespray, rke1};
 use std::path::Path;
 
 /// The directories and files that describe how to reach the lab.
@@ -22,7 +22,7 @@ pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError>
             continue;
         }
         let (name, text) = match state.spec.layout {
-            Layout::Rke1 => ("cluster.yml", cluster_file(directory, state, bastion)),
+            Layout::Rke1 => ("cluster.yml", rke1::cluster_file(directory, state, bastion)),
             Layout::K0s => ("k0sctl.yaml", k0sctl_file(directory, state, bastion)),
             _ => ("inventory.ini", hosts_file(state, bastion)),
         };
@@ -135,21 +135,6 @@ fn hosts_file(state: &State, bastion: bool) -> String {
         return text.replace("\n[etcd]\n", "\n[microshift]\n");
     }
     text + "\n[k8s_cluster:children]\nkube_control_plane\nkube_node\n"
-}
-
-/// `cluster.yml`, from which RKE builds clusters.
-fn cluster_file(directory: &Path, state: &State, bastion: bool) -> String {
-    let mut text = String::from("nodes:\n");
-    for host in state.hosts.iter().filter(|host| state.groups.etcd.contains(&host.name)) {
-        let Host { name, address, .. } = host;
-        text += &format!(
-            "- address: {address}\n  hostname_override: {name}\n  user: rrecover\n  role: [etcd]\n"
-        );
-    }
-    for host in state.hosts.iter().filter(|host| bastion && host.role == Role::Bastion) {
-        text += &format!("bastion_host:\n  address: {}\n  user: rrecover\n", host.address);
-    }
-    text + &format!("ssh_key_path: {}/key\n", directory.display())
 }
 
 /// `k0sctl.yaml`, from which k0sctl builds clusters.

@@ -6,7 +6,7 @@ use super::lifecycle::{public_key, saved_password};
 use super::network::{self, Subnet};
 use super::process::Finished;
 use super::state::{Groups, Host, Role, State, find};
-use super::{LabError, Layout, container, kube};
+use super::{LabError, Layout, container, kube, rke1};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -57,7 +57,9 @@ impl Lab {
 
     /// The inventory, which goes through the bastion.
     pub fn inventory_path(&self) -> PathBuf {
-        self.directory.join("inventory")
+        let directory = self.directory.join("inventory");
+        // RKE writes its own files next to it.
+        if self.state.spec.runs_rke() { directory.join("cluster.yml") } else { directory }
     }
 
     /// The same inventory without the bastion.
@@ -98,8 +100,11 @@ impl Lab {
     /// Runs `etcdctl ARGUMENTS` on a member with Kubespray's CLI settings (its own endpoint); in its
     /// container where etcd is stacked.
     pub async fn etcdctl(&self, host: &str, arguments: &str) -> Result<String, LabError> {
-        let stacked = self.state.spec.is_stacked();
-        let settings = if stacked { kube::ETCDCTL_STACKED } else { ETCDCTL };
+        let settings = match &self.state.spec {
+            spec if spec.is_stacked() => kube::ETCDCTL_STACKED,
+            spec if spec.runs_rke() => rke1::ETCDCTL,
+            _ => ETCDCTL,
+        };
         self.exec(host, &format!("{settings}etcdctl {arguments}")).await
     }
 
@@ -175,6 +180,9 @@ impl Lab {
         container::create(&self.state, new).await?;
         let keys = container::prepare(&self.state.spec, new, &key, password.as_ref()).await?;
         self.state.host_keys.insert(new.name.clone(), keys);
+        if self.state.spec.runs_rke() && !new.role.is_in_front() {
+            rke1::prepare(&self.state, new).await?;
+        }
         Ok(())
     }
 

@@ -36,6 +36,7 @@ mod plan;
 mod prerequisites;
 mod process;
 mod programs;
+mod rke1;
 mod server;
 mod spec;
 mod state;

@@ -7,7 +7,7 @@ use super::server::Server;
 use super::state::{Host, Role, State};
 use super::{
     Lab, LabError, Layout, Spec, container, image, install_etcd, keys, kube, kubespray, network,
-    openshift3, plan, prerequisites, programs,
+    openshift3, plan, prerequisites, programs, rke1,
 };
 use futures_util::future::try_join_all;
 use rrecover_base::redact::Secret;
@@ -109,6 +109,7 @@ impl Artefacts {
             server.need().await?;
         }
         let kubernetes = match &spec.kubernetes {
+            Some(_) if spec.runs_rke() => rke1::need(spec, image).await.map(|_| None)?,
             Some(_) => Some(kube::need(spec, &etcd, image).await?),
             None => None,
         };
@@ -141,14 +142,10 @@ async fn boot(
     let names: Vec<&str> = state.hosts.iter().map(|host| host.name.as_str()).collect();
     tracing::info!("booting {} on {subnet}", names.join(", "));
     let password = spec.sudo_password.then(keys::password).transpose()?;
-    // Kubespray gets empty hosts.
+    // Kubespray and RKE get empty hosts.
+    let is_empty = spec.kubespray.is_some() || spec.runs_rke();
     let those = |wanted: fn(&Host) -> bool| -> Vec<Host> {
-        state
-            .hosts
-            .iter()
-            .filter(|host| spec.kubespray.is_none() && wanted(host))
-            .cloned()
-            .collect()
+        state.hosts.iter().filter(|host| !is_empty && wanted(host)).cloned().collect()
     };
     let members = those(|host| host.member);
     let clients = if spec.is_stacked() {
@@ -167,7 +164,9 @@ async fn boot(
     let key = public_key(directory)?;
     let prepare = state.hosts.iter().map(|one| async {
         let keys = container::prepare(&spec, one, &key, password.as_ref()).await?;
-        if members.contains(one) {
+        if spec.runs_rke() && !one.role.is_in_front() {
+            rke1::prepare(&state, one).await?;
+        } else if members.contains(one) {
             install_etcd::install(&spec, one, &members, &artefacts.etcd, &pki).await?;
         } else if clients.contains(one) {
             install_etcd::install_client(&spec.name, one, &pki).await?;
@@ -202,6 +201,7 @@ async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabErr
     let spec = &lab.state.spec;
     match &spec.kubernetes {
         Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(lab).await?,
+        Some(_) if spec.runs_rke() => rke1::up(lab).await?,
         Some(kubernetes) => kube::boot(lab, kubernetes).await?,
         None => {}
     }
@@ -256,7 +256,7 @@ async fn list(command: &[&str], lab: &str) -> Result<Vec<String>, LabError> {
 
 /// Removes only the files that the lab wrote.
 fn remove_files(directory: &Path) -> Result<(), LabError> {
-    for name in WRITTEN.iter().chain(&super::inventory::WRITTEN) {
+    for name in WRITTEN.iter().chain(&super::inventory::WRITTEN).chain(&rke1::LINKS) {
         let path = directory.join(name);
         let removed = if path.is_dir() {
             std::fs::remove_dir_all(&path)

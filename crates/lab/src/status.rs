@@ -3,7 +3,7 @@
 use super::container::Power;
 use super::install_etcd::ETCDCTL;
 use super::state::Role;
-use super::{Lab, LabError, container, kube};
+use super::{Lab, LabError, container, kube, rke1};
 use futures_util::future::try_join_all;
 
 /// How one host is.
@@ -76,6 +76,9 @@ impl Lab {
 
     /// A script that prints `etcd STATE`, `kubelet STATE`, and `healthy` and `ready` where that is so.
     fn question(&self, address: &str) -> String {
+        if self.state.spec.runs_rke() {
+            return rke1::STATUS.to_owned();
+        }
         let etcd = if self.state.spec.is_stacked() {
             kube::STACKED_STATUS.to_owned()
         } else {

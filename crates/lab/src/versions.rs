@@ -117,7 +117,11 @@ impl Spec {
     pub(super) fn check_releases(&self) -> Result<(), LabError> {
         let (minor, is_containerd) = (self.minor(), self.runtime == Runtime::Containerd);
         let has_other_containerd = self.containerd_release() != minor.containerd();
-        let reason = if !is_containerd && minor != KubernetesRelease::V1_36 {
+        let reason = if self.runs_rke()
+            && (minor != KubernetesRelease::V1_30 || self.ipv6 || !is_containerd)
+        {
+            "the lab runs RKE with Kubernetes 1.30, its own Docker and IPv4"
+        } else if !is_containerd && minor != KubernetesRelease::V1_36 {
             "the lab runs Kubernetes before 1.36 only on containerd; leave `--runtime` out"
         } else if has_other_containerd && minor.built().is_some() {
             "`--containerd` needs `--kubernetes` 1.29 to 1.34"

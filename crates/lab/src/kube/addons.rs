@@ -47,7 +47,8 @@ impl Addons {
     pub(crate) async fn install(&self, lab: &Lab) -> Result<(), LabError> {
         tracing::info!("installing the add-ons");
         let mut nodes = lab.hosts().iter().filter(|host| host.role.is_node());
-        let load = |host| load_images(&lab.state.spec, host, self.images.clone());
+        let load =
+            |host| load_images(lab.name(), lab.state.spec.runtime, host, self.images.clone());
         try_join_all(nodes.clone().map(load)).await?;
         let Some(first) = nodes.next() else { return Ok(()) };
         let target = format!("{}:{MANIFESTS}", container(lab.name(), &first.name));

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 const BALANCER: &str = include_str!("../scripts/kube/pack-balancer.sh");
 const PACK: &str = include_str!("../scripts/kube/pack-host.sh");
-pub(super) const IMAGE_FUNCTIONS: &str = include_str!("../scripts/kube/image-functions.sh");
+pub(crate) const IMAGE_FUNCTIONS: &str = include_str!("../scripts/kube/image-functions.sh");
 pub(super) const IMAGES: &str = include_str!("../scripts/kube/make-images.sh");
 /// containerd's own files besides its settings, by name.
 const CONFIGURATION: [(&str, &str); 2] = [
@@ -124,7 +124,7 @@ impl Making<'_> {
 
 /// Runs a script that writes image archives to `out`, in a container of the host image. `inputs` are the directories
 /// that it reads, each with its path in the container.
-pub(super) async fn make_images(
+pub(crate) async fn make_images(
     host_image: &str,
     script: &str,
     arguments: &[&str],

@@ -262,7 +262,8 @@ pub(super) fn nginx(hosts: &[Host]) -> String {
 /// Shell that gives a host its part of the pods' network. containerd makes that from what the cluster says; for other
 /// runtimes a network plugin does, which a lab has none of.
 pub(crate) fn pod_network(spec: &Spec, host: &Host) -> String {
-    let has_template = spec.runtime == Runtime::Containerd && spec.kubespray.is_none();
+    let has_template =
+        spec.runtime == Runtime::Containerd && spec.kubespray.is_none() && !spec.runs_rke();
     if spec.kubernetes.is_none() || has_template || host.role.is_in_front() {
         return String::new();
     }

@@ -62,20 +62,21 @@ async fn install_node(
     write.input(format!("set -eu\n{}\n{input}", layout.prepare())).output().await?;
     runtime::start(spec, host).await?;
     for image in images(kubernetes, host.role) {
-        load_images(spec, host, artefacts.image(image)).await?;
+        load_images(&spec.name, spec.runtime, host, artefacts.image(image)).await?;
     }
     let running = format!("systemctl is-active --quiet {}", spec.runtime.unit());
     script(&spec.name, &host.name, &running).output().await.map(drop)
 }
 
 /// Loads an archive of images into the container runtime of a host.
-pub(super) async fn load_images(
-    spec: &Spec,
+pub(crate) async fn load_images(
+    lab: &str,
+    runtime: Runtime,
     host: &Host,
     archive: PathBuf,
 ) -> Result<(), LabError> {
-    let name = container(&spec.name, &host.name);
-    let load = ["exec", "--interactive", &name, "sh", "-c", spec.runtime.load()];
+    let name = container(lab, &host.name);
+    let load = ["exec", "--interactive", &name, "sh", "-c", runtime.load()];
     Process::docker().args(load).input_file(archive).deadline(COPY).output().await.map(drop)
 }
 

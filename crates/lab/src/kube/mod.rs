@@ -28,7 +28,7 @@ pub(super) mod sites;
 mod stacked;
 
 pub(super) use addons::Addons;
-pub(super) use artefacts::{Artefacts, need};
+pub(super) use artefacts::{Artefacts, IMAGE_FUNCTIONS, make_images, need};
 pub(super) use balancer::install as install_balancer;
 pub(super) use cluster::boot;
 pub(super) use config::{inventory_variables, pod_network};
@@ -36,7 +36,8 @@ pub(super) use faults::{
     CRASH_API_SERVER, START_ALL, START_STACKED, STOP_KUBELET, STOP_STACKED, WIPE_KUBERNETES,
     WIPE_STACKED, expire_certificates, lend_authority,
 };
-pub(super) use install::install;
+pub(super) use install::{install, load_images};
 pub use programs::need as programs;
 pub(super) use programs::{of as programs_of, of_release as programs_of_release};
+pub(super) use runtime::{LAB_RUNC, cri_dockerd};
 pub(super) use stacked::{ETCDCTL as ETCDCTL_STACKED, STATUS as STACKED_STATUS};

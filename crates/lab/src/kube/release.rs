@@ -7,7 +7,7 @@ use crate::{KubernetesRelease, Spec};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Release {
     /// As in the names of its images.
-    pub(super) version: &'static str,
+    pub(crate) version: &'static str,
     /// The version of kubeadm's configuration.
     pub(super) api: &'static str,
     /// Where its images are said to come from.
@@ -57,7 +57,7 @@ impl KubernetesRelease {
 
 impl Spec {
     /// The release that the nodes start with.
-    pub(super) fn release(&self) -> Release {
+    pub(crate) fn release(&self) -> Release {
         let release = self.minor().details();
         if self.packaged { Release { registry: REGISTRY, ..release } } else { release }
     }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 const BUILD_CRIO: &str = include_str!("../scripts/kube/build-crio.sh");
 const BUILD_CRI_DOCKERD: &str = include_str!("../scripts/kube/build-cri-dockerd.sh");
-const LAB_RUNC: &str = include_str!("../scripts/kube/lab-runc.sh");
+pub(crate) const LAB_RUNC: &str = include_str!("../scripts/kube/lab-runc.sh");
 const CRIO: &str = include_str!("../scripts/kube/crio.sh");
 const CRI_DOCKERD: &str = include_str!("../scripts/kube/cri-dockerd.sh");
 /// skopeo reads the archive once for each image that is in it.
@@ -69,12 +69,14 @@ pub(super) async fn need(runtime: Runtime) -> Result<Option<PathBuf>, LabError> 
             let key = cache::key(&[BUILD_CRIO, &CRIO_RELEASES.concat()]);
             cache::need(&format!("crio-{}-{key}", CRIO_RELEASES[0]), build_crio).await?
         }
-        Runtime::Docker => {
-            let name = format!("cri-dockerd-{CRI_DOCKERD_RELEASE}");
-            cache::need(&name, build_cri_dockerd).await?
-        }
+        Runtime::Docker => cri_dockerd().await?,
     };
     Ok(Some(made.join("files.tar")))
+}
+
+/// Returns the directory with cri-dockerd's archive, `files.tar`.
+pub(crate) async fn cri_dockerd() -> Result<PathBuf, LabError> {
+    cache::need(&format!("cri-dockerd-{CRI_DOCKERD_RELEASE}"), build_cri_dockerd).await
 }
 
 /// Returns the directory with containerd's binaries, or `None` for those of the hosts' own Debian release.

@@ -37,8 +37,14 @@ elif [ -d /var/lib/k0s/pki/etcd ]; then
 	done
 else
 	cd /etc/kubernetes/ssl
-	for one in kube-etcd-*-key.pem; do
-		expire "${one%-key.pem}.pem" "$one" kube-ca.pem kube-ca-key.pem
+	[ -e kube-ca-key.pem ] || { echo 'only a control plane has the key of the CA' >&2 && exit 1; }
+	for key in kube-*-key.pem; do
+		case $key in
+		*-ca-key.pem) continue ;;
+		*-proxy-client-key.pem) ca=kube-apiserver-requestheader-ca ;;
+		*) ca=kube-ca ;;
+		esac
+		expire "${key%-key.pem}.pem" "$key" $ca.pem $ca-key.pem
 	done
-	docker restart etcd
+	docker ps --quiet --filter 'name=^(etcd|kube)' | xargs docker restart --time 1
 fi

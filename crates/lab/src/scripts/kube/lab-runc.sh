@@ -1,5 +1,6 @@
 # Installs a runc wrapper before the container runtime starts. Lab hosts are containers themselves, so the wrapper
-# removes from each container's configuration what a nested container may not set.
+# removes from each container's configuration what a nested container may not set. Of all devices, a privileged one gets
+# only /dev/kmsg, which a kubelet reads.
 cat >/usr/local/bin/lab-runc <<'END'
 #!/bin/sh
 before=''
@@ -7,6 +8,7 @@ for word; do
 	case $before in
 	--bundle | -b)
 		[ ! -f "$word/config.json" ] || perl -0pi -e 's/("oomScoreAdj":\s*)-\d+/${1}0/;
+			s/[{]"allow":true,"access":"rwm"[}]/{"allow":true,"type":"c","major":1,"minor":11,"access":"r"}/;
 			s/("hugepageLimits":\s*\[).*?\]/$1]/s' "$word/config.json"
 		;;
 	esac
