@@ -305,6 +305,12 @@ pod_programs() {
 		fi
 	done
 	[ -n "$image" ] || return 0
+	# Docker knows the layers of a stopped container, whatever its image is called and wherever it keeps them.
+	if [ "$deployment" = container ]; then
+		for found in $(docker inspect --format '{{.GraphDriver.Data.LowerDir}}' etcd 2>/dev/null | tr : ' '); do
+			[ ! -x "$found$image_bin_dir/etcdctl" ] || { echo "$found$image_bin_dir" && return; }
+		done
+	fi
 	version=$(printf '%s\n' "$image" | sed -n 's/.*:v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p')
 	# shellcheck disable=SC2086 # patterns
 	for found in "$kept_programs" $unpacked; do

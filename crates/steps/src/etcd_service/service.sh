@@ -45,7 +45,7 @@ move_manifest() {
 	rm -- "$1"
 }
 
-# Saves the pod's binaries before it stops: afterwards its image may be garbage-collected.
+# Saves the container's binaries before it stops: afterwards its image may be garbage-collected, or not be mounted.
 keep_programs() {
 	case $programs in '' | "$kept_programs") return 0 ;; esac
 	mkdir -p "$kept_programs"
@@ -58,6 +58,7 @@ keep_programs() {
 
 stop_etcd() {
 	if [ "$deployment" = container ]; then
+		keep_programs
 		docker update --restart=no etcd >/dev/null && docker stop --time=60 etcd >/dev/null
 		return
 	fi
