@@ -37,6 +37,7 @@
       changed_when: false
 
 - import_playbook: parts/openshift4/quota.yml
+- import_playbook: parts/rke1/quota.yml
 
 - name: Raise etcd's quota
   hosts: etcd_that_is_full

@@ -24,7 +24,7 @@
       fail:
         msg: >-
           etcd runs in a container here: update it with
-          {{ '`kubeadm upgrade`' if etcd_deployment_type == 'kubeadm' else "Kubespray's upgrade-cluster.yml" }}.
+          {{ '`kubeadm upgrade`' if etcd_deployment_type == 'kubeadm' else "its installer, such as Kubespray's upgrade-cluster.yml" }}.
           Nothing was changed.
       when: etcd_deployment_type | default('host') != 'host'
 

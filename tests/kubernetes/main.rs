@@ -70,6 +70,7 @@ mod rehearsal;
 mod removed;
 mod renewed;
 mod repaired;
+mod rke1;
 mod salvaged;
 mod sandbox;
 mod scaled;

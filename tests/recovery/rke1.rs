@@ -1,13 +1,12 @@
-//! RKE 1: its `cluster.yml` is the inventory, and Docker runs the members.
+//! A stand-in for RKE 1's etcd, which is quick enough for CI. `tests/kubernetes/rke1.rs` runs the real RKE.
 
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Layout, Spec};
+use rrecover::lab::{Layout, Spec};
 use serde_json::json;
 
 ci!(members_in_containers_of_rke_come_back);
-slow!(its_certificates_ended_and_are_signed_again_in_its_state_file_too);
 
 async fn members_in_containers_of_rke_come_back() {
     let mut lab = Rehearsal::with("rke1", Spec { layout: Layout::Rke1, ..Spec::new("") }).await;
@@ -72,34 +71,4 @@ async fn members_in_containers_of_rke_come_back() {
     lab.recover(&["-e", "rr_fence_confirmed=node2"]).exits(0).says("rke up");
     assert_eq!(lab.members("node3").await.len(), 1);
     lab.rrecover(&["diagnose"]).exits(0).says("run `rke up`");
-}
-
-async fn its_certificates_ended_and_are_signed_again_in_its_state_file_too() {
-    let spec = Spec { etcd: 2, layout: Layout::Rke1, ..Spec::new("") };
-    let mut lab = Rehearsal::with("rke1-ended", spec).await;
-    for host in ["node1", "node2"] {
-        lab.inflict(host, Fault::ExpireCerts).await.unwrap();
-    }
-    let own = "cat /etc/kubernetes/ssl/kube-etcd-*[0-9].pem";
-    let ended = lab.exec("node1", own).await.unwrap();
-    let state = |pem: &str| {
-        let bundle = json!({"kube-etcd-node1": {"certificatePEM": pem, "keyPEM": "key"}});
-        let both = json!({"certificatesBundle": bundle});
-        json!({"desiredState": both, "currentState": both}).to_string()
-    };
-    let file = lab.inventory_path().join("cluster.rkestate");
-    std::fs::write(&file, state(&ended)).unwrap();
-
-    assert!(kill_at(&lab, &["recover-certificates"], "reissue-them"));
-    lab.here(&["resume"]).exits(0).says("VERIFIED");
-    assert_eq!(lab.members("node1").await.len(), 2);
-    lab.assert_keys("node2").await;
-    let now = std::fs::read_to_string(&file).unwrap();
-    let read: serde_json::Value = serde_json::from_str(&now).unwrap();
-    let new = &read["currentState"]["certificatesBundle"]["kube-etcd-node1"]["certificatePEM"];
-    assert_eq!(now, state(new.as_str().unwrap()));
-    let verify = "openssl verify -CAfile /etc/kubernetes/ssl/kube-ca.pem";
-    let verify = format!("{verify} <<'END'\n{}END", new.as_str().unwrap());
-    lab.exec("node1", &verify).await.unwrap();
-    lab.rrecover(&["play", "recover-certificates", "--yes"]).exits(0).says("no changes needed");
 }

@@ -25,6 +25,8 @@ impl Evidence {
             Layout::Host | Layout::Docker => "kubespray",
             Layout::Openshift3 => "okd3",
             Layout::Openshift4 => "openshift4",
+            // The column is about the real RKE.
+            Layout::Rke1 if spec.kubernetes.is_none() => "rke1-stand-in",
             Layout::Rke1 => "rke1",
             Layout::K3s => "k3s",
             Layout::Microshift => "microshift",

@@ -13,10 +13,9 @@
     rr_brings_back: the API
   tasks:
     - name: Check whether it is a control plane
-      command: docker container inspect kube-apiserver
+      command: docker container inspect --format exists kube-apiserver
       changed_when: false
       failed_when: false
-      no_log: true
       register: rke_server
 
     # After a restore they have cached what no longer is, and they read certificates when they start.

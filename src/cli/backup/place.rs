@@ -16,6 +16,8 @@ use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.
 pub(super) const NO_CONTROL_PLANE: &str = "the inventory has no control plane";
+/// How the error for a distribution without a sandbox begins.
+pub(super) const NO_SANDBOX: &str = "the sandbox API server does not run on";
 
 /// The control plane that runs the sandbox API server.
 #[derive(Debug, Clone, Args)]
@@ -39,6 +41,13 @@ impl PlaceArgs {
         let planes: Vec<String> =
             groups.flat_map(|group| session.inventory.group_hosts(group)).collect();
         let names = self.on.as_ref().map_or(&planes[..], std::slice::from_ref);
+        let distribution =
+            rrecover_inventory::distribution::distribution(&session.inventory).unwrap_or_default();
+        if names.is_empty() && !distribution.has_sandbox() {
+            let message = format!("{NO_SANDBOX} {}", distribution.conventions().title);
+            let hint = "the playbook `restore-cluster-state` rolls back the cluster as a whole";
+            return Err(Failure::new(Kind::Usage, message).hint(hint));
+        }
         let pool = Arc::new(session.pool()?);
         let mut failure = Failure::new(Kind::Usage, NO_CONTROL_PLANE);
         for name in names {

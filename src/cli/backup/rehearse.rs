@@ -1,6 +1,6 @@
 //! `rrecover backup rehearse`: verifies that a backup can restore the cluster, and writes the result for alerting.
 
-use super::place::{NO_CONTROL_PLANE, PlaceArgs};
+use super::place::{NO_CONTROL_PLANE, NO_SANDBOX, PlaceArgs};
 use super::source::StoredArgs;
 use super::store::backup;
 use crate::cli::files;
@@ -64,8 +64,10 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         place.pool.close().await;
     }
     // That alone says nothing of the backup.
-    if rehearsal.problems == [NO_CONTROL_PLANE] {
-        let message = format!("backups cannot be rehearsed here: {NO_CONTROL_PLANE}");
+    if let [why] = &rehearsal.problems[..]
+        && (why == NO_CONTROL_PLANE || why.starts_with(NO_SANDBOX))
+    {
+        let message = format!("backups cannot be rehearsed here: {why}");
         let hint = "`rrecover backup verify --identity FILE` tests a restore of etcd alone";
         return Err(Failure::new(Kind::Usage, message).hint(hint));
     }

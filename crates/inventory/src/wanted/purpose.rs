@@ -3,6 +3,7 @@
 use super::{Lookup, names, renew_before, truth};
 use rrecover_base::error::Problem;
 use rrecover_model::decision::WantedCluster;
+use rrecover_model::distribution::{Distribution, Topic};
 use rrecover_model::goal::{self, Goal, Removal};
 use serde_json::Value;
 
@@ -75,5 +76,19 @@ fn removal(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Probl
         given => truth("reset_nodes", given.as_ref())?,
     };
     let names = names(lookup(&first, "node")?.as_ref());
+    let is_left_out = |name: &&String| {
+        !known.contains_key(*name) && wanted.others.iter().any(|it| it.host == **name)
+    };
+    let distribution = wanted.distribution.as_deref().and_then(Distribution::named);
+    if let (Some(name), Some(distribution)) = (names.iter().find(is_left_out), distribution)
+        && let Some(advice) =
+            (distribution.strategy().advice)(Topic::Removed { hosts: name, only_etcd: false })
+    {
+        let title = distribution.conventions().title;
+        return Err(Problem::new(format!(
+            "`{name}` is no etcd host, so only {title} can remove it"
+        ))
+        .hint(advice.what));
+    }
     Removal::read(&names, reset, &known)
 }

@@ -60,11 +60,12 @@ fn left(view: &EtcdView<'_>) -> Option<Remedy> {
 }
 
 /// Returns the distribution's advice for etcd hosts that are not members yet, if all current members are healthy.
+/// Without quorum, the installer would build an empty cluster.
 fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&EtcdNode<'_>> = view.members().collect();
     let waits = |node: &&EtcdNode<'_>| node.member.is_none() && node.in_etcd();
     let waiting: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(waits).collect();
-    if waiting.is_empty() || !members.iter().all(|node| node.healthy()) {
+    if waiting.is_empty() || !view.quorum.present || !members.iter().all(|node| node.healthy()) {
         return None;
     }
     view.advice(Topic::Waiting { hosts: &names(&waiting) }).map(Remedy::from)

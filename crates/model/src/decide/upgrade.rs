@@ -31,6 +31,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
             "no backup was checked: `RRECOVER_BACKUP_STORE` and `RRECOVER_BACKUP_CLUSTER` must be set to find backups",
         );
     }
+    if view.status.backup.is_some() && !view.distribution.has_sandbox() {
+        draft.warn("the backup cannot be rehearsed here; test it with `rrecover backup verify --identity FILE`");
+    }
     let from = if view.status.backup.is_some() {
         "-e backup=ID --identity FILE"
     } else {
@@ -99,7 +102,8 @@ fn kubernetes_versions(view: &EtcdView<'_>) -> Vec<String> {
     ways.into_iter().filter(|(names, _)| !names.is_empty()).map(|(_, way)| way).collect()
 }
 
-/// Checks that the upgrade could be rolled back: the newest backup must pass `backup rehearse` and be under a day old.
+/// Checks that the upgrade could be rolled back: the newest backup must be under a day old, and pass `backup rehearse`
+/// where that can run.
 fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
     let now = KubeView::new(view.wanted, view.status).now();
     let why = match view.status.backup.as_ref()? {
@@ -107,7 +111,7 @@ fn backup(view: &EtcdView<'_>) -> Option<Remedy> {
         Ok(backup) if now - backup.taken_at > DAY => {
             format!("the newest backup is {} hours old", (now - backup.taken_at) / 3600)
         }
-        Ok(backup) if backup.rehearsed => return None,
+        Ok(backup) if backup.rehearsed || !view.distribution.has_sandbox() => return None,
         Ok(backup) => {
             let way = "verify with `backup rehearse` that the backup can restore the cluster";
             return Some(format!("{way}: backup {} was never rehearsed", backup.id).into());

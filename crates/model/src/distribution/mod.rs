@@ -91,6 +91,15 @@ impl Distribution {
         self.conventions().name
     }
 
+    /// Whether a backup can be opened in a sandbox API server. That needs a control plane that rrecover probes, which
+    /// only the default inventory has, and a separate `kube-apiserver` binary.
+    pub fn has_sandbox(self) -> bool {
+        let conventions = self.conventions();
+        conventions.group.is_none()
+            && conventions.server.is_none()
+            && !self.strategy().installs_nodes
+    }
+
     /// The first one whose conventions fit; never the default.
     pub fn find(fits: impl Fn(&Conventions) -> bool) -> Option<Self> {
         Self::OTHERS.into_iter().find(|one| fits(one.conventions()))

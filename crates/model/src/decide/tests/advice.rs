@@ -364,3 +364,11 @@ fn of_two_clusters_the_replaced_one_is_the_first_to_stop() {
     let found = diagnosis(&three().restored_on("node1").straggler("node2").straggler("node3"));
     assert!(found.ways[0].command.contains("node2,node3"), "{:?}", found.ways);
 }
+
+#[test]
+fn the_installer_is_not_advised_if_it_would_build_an_empty_cluster() {
+    let lab = three().laid_out(Some("rke1"), Deployment::Container);
+    let found = diagnosis(&lab.each(&["node1", "node2", "node3"], Lab::reinstalled));
+    assert_eq!(found.verdict, Verdict::QuorumLostNoData);
+    assert!(found.ways.iter().all(|way| !way.what.contains("rke up")), "{:?}", found.ways);
+}

@@ -5,6 +5,7 @@
 
 use super::conventions::Shell;
 use super::{Advice, Conventions, Deployment, Manager, Strategy, Topic};
+use crate::goal::Goal;
 
 pub(super) const CONVENTIONS: Conventions = Conventions {
     name: "rke1",
@@ -24,9 +25,48 @@ pub(super) const STRATEGY: Strategy = Strategy {
     manager: Manager::Installer,
     installs_nodes: false,
     needs_restore_tool: true,
-    unsupported: |_| None,
+    unsupported,
     advice,
 };
+
+fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
+    Some(match goal {
+        Goal::Recover
+        | Goal::RollBack
+        | Goal::Bootstrap
+        | Goal::Renew { .. }
+        | Goal::Remove(_)
+        | Goal::RepairPeerUrls
+        | Goal::CheckUpgrade => return None,
+        Goal::Scale | Goal::AddControlPlane | Goal::GrowEtcd => (
+            "RKE adds hosts itself",
+            "add the host at the end of `nodes` in `cluster.yml`, then run `rke up`",
+        ),
+        Goal::Replace(_) | Goal::Move => (
+            "RKE adds hosts itself, and knows each by its address",
+            "remove the host with `rrecover play remove-node -e node=NAME`, then add it again with `rke up`",
+        ),
+        Goal::Follow | Goal::RestartProxies => (
+            "RKE puts the lists of members and API servers into the arguments of its containers",
+            "correct `cluster.yml`, then run `rke up`",
+        ),
+        Goal::Promote(_) => (
+            "RKE has no first control plane",
+            "remove any control plane: `rrecover play remove-node -e node=NAME`",
+        ),
+        Goal::ReplaceAuthority | Goal::RetireAuthority => {
+            ("RKE keeps its CAs in its state file", "run `rke cert rotate --rotate-ca`")
+        }
+        Goal::Approve => (
+            "RKE issues its kubelets' certificates itself",
+            "if they have expired, run `rrecover play recover-certificates`",
+        ),
+        Goal::Tidy => (
+            "rrecover does not read the Kubernetes API of RKE",
+            "run `docker restart kubelet` on each node: it then stops pods that are unknown to the API server",
+        ),
+    })
+}
 
 fn advice(topic: Topic<'_>) -> Option<Advice> {
     Some(match topic {
@@ -37,10 +77,10 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
             Advice::new(format!("take {hosts} out of `cluster.yml`, then run `rke up`"))
         }
         // RKE does not add a host that it takes for a member. It asks its hosts for the members in their order, and
-        // hangs on one that does not answer.
+        // hangs on one that does not answer. It adds a second new member so soon that etcd refuses it.
         Topic::Waiting { hosts } => Advice::new(format!(
             "take {hosts} out of `cluster.yml` (for a working control plane, only its `etcd` role), run `rke up`, \
-             then add the replaced hosts back at the end of `nodes`, and run `rke up` again"
+             then add the replaced hosts back at the end of `nodes` one at a time, each followed by `rke up`"
         )),
         Topic::AddMember => Advice::new("run `rke up` to add the member and its etcd container"),
         Topic::ThirdMember => {

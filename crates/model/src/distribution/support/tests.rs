@@ -35,7 +35,7 @@ const COLUMNS: [Column; 9] = [
     real("k3s", Distribution::K3s),
     real("k0s", Distribution::K0s),
     stand_in("RKE2", Distribution::Rke2),
-    stand_in("RKE 1", Distribution::Rke1),
+    real("RKE 1", Distribution::Rke1),
     stand_in("OpenShift 4", Distribution::OpenShift4),
     stand_in("OKD 3", Distribution::Okd3),
     stand_in("MicroShift", Distribution::MicroShift),
@@ -64,10 +64,7 @@ const CERTIFICATES: Need = |on| {
     let reissued = !on.distribution.conventions().certificates.is_empty();
     NODES(on) || reissued || manager(on) == Manager::Servers
 };
-/// A separate `kube-apiserver` binary.
-const SANDBOX: Need = |on| {
-    on.distribution.conventions().server.is_none() && !on.distribution.strategy().installs_nodes
-};
+const SANDBOX: Need = |on| on.distribution.has_sandbox();
 /// etcd's binaries in `bin_dir`, under systemd.
 const ETCD_BINARIES: Need = |on| on.distribution == Distribution::Kubespray && !on.stacked;
 const UNDO: Need = |on| (on.distribution.strategy().advice)(Topic::NoUndo).is_none();
@@ -226,6 +223,16 @@ fn a_goal_has_a_caveat_unless_it_ran_on_the_real_distribution() {
             let caveat = column.distribution.caveat(column.stacked, goal);
             let is_real = cell(&row, column, &table) == Cell::Real;
             assert_eq!(caveat.is_none(), is_real, "{} on {}", row.name, column.title);
+        }
+    }
+}
+
+#[test]
+fn what_rancher_lacks_is_refused() {
+    for column in COLUMNS.iter().filter(|column| column.title.starts_with("RKE")) {
+        for row in rows().iter().filter(|row| cell(row, column, "") == Cell::No) {
+            let refused = row.goal.as_ref().map(column.distribution.strategy().unsupported);
+            assert_ne!(refused, Some(None), "{} on {}", row.name, column.title);
         }
     }
 }
