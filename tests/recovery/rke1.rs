@@ -41,7 +41,9 @@ async fn members_in_containers_of_rke_come_back() {
     lab.recover(&[]).exits(3).says("nothing was changed");
     let gone = "rr_fence_confirmed=node1,node2";
     let file = store.path().join("cluster.rkestate");
-    let known = ["node1", "node2", "node3"].map(|name| json!({"hostnameOverride": name}));
+    let mut known = ["node1", "node2", "node3"].map(|name| json!({"hostnameOverride": name}));
+    known[1] =
+        json!({"hostnameOverride": "renamed", "address": lab.host("node2").unwrap().address});
     std::fs::write(&file, json!({"currentState": {"rkeConfig": {"nodes": known}}}).to_string())
         .unwrap();
     let state = format!("rke_state_file={}", file.display());

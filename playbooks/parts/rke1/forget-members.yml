@@ -13,7 +13,9 @@
     - name: Take lost members out of its state file
       rke_nodes:
         file: "{{ rke_state_file }}"
-        forget: "{{ forget }}"
+        # RKE knows a host by its address, and a replacement may have another name.
+        forget: >-
+          {{ forget + forget | map('extract', hostvars) | selectattr('ansible_host', 'defined') | map(attribute='ansible_host') | list }}
       register: state
       when: rke_state_file is defined and forget | length > 0
 

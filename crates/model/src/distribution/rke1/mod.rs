@@ -40,15 +40,15 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
         | Goal::CheckUpgrade => return None,
         Goal::Scale | Goal::AddControlPlane | Goal::GrowEtcd => (
             "RKE adds hosts itself",
-            "add the host at the end of `nodes` in `cluster.yml`, then run `rke up`",
+            "add the host at the end of `nodes` in `cluster.yml`, then run `rke up` where `cluster.rkestate` is",
         ),
         Goal::Replace(_) | Goal::Move => (
             "RKE adds hosts itself, and knows each by its address",
-            "remove the host with `rrecover play remove-node -e node=NAME`, then add it again with `rke up`",
+            "run `rrecover play remove-node -e node=NAME`, and do what it says next; only then add the host again",
         ),
         Goal::Follow | Goal::RestartProxies => (
             "RKE puts the lists of members and API servers into the arguments of its containers",
-            "correct `cluster.yml`, then run `rke up`",
+            "correct `cluster.yml`, then run `rke up` where `cluster.rkestate` is",
         ),
         Goal::Promote(_) => (
             "RKE has no first control plane",
@@ -68,19 +68,25 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
     })
 }
 
+/// The state file may be lost, and a cluster that Rancher has created has none.
+const STATE: &str = "never run it without `cluster.rkestate`, or it replaces the CA";
+
 fn advice(topic: Topic<'_>) -> Option<Advice> {
     Some(match topic {
         Topic::Removed { hosts, only_etcd: true } => Advice::new(format!(
-            "take `etcd` out of the `role` of {hosts} in `cluster.yml`, then run `rke up`"
+            "take `etcd` out of the `role` of {hosts} in `cluster.yml`, then run `rke up`; {STATE}"
         )),
         Topic::Removed { hosts, only_etcd: false } => {
-            Advice::new(format!("take {hosts} out of `cluster.yml`, then run `rke up`"))
+            // RKE deletes a node without evicting its pods.
+            Advice::new(format!(
+                "run `kubectl drain`, take {hosts} out of `cluster.yml`, then run `rke up`; {STATE}"
+            ))
         }
         // RKE does not add a host that it takes for a member. It asks its hosts for the members in their order, and
         // hangs on one that does not answer. It adds a second new member so soon that etcd refuses it.
         Topic::Waiting { hosts } => Advice::new(format!(
             "take {hosts} out of `cluster.yml` (for a working control plane, only its `etcd` role), run `rke up`, \
-             then add the replaced hosts back at the end of `nodes` one at a time, each followed by `rke up`"
+             then add the replaced hosts back at the end of `nodes` one at a time, each followed by `rke up`; {STATE}"
         )),
         Topic::AddMember => Advice::new("run `rke up` to add the member and its etcd container"),
         Topic::ThirdMember => {
