@@ -86,7 +86,8 @@ pub enum Flavour {
     Openshift4,
     /// etcd as RKE 1 lays it out
     Rke1,
-    /// etcd in k3s servers
+    /// etcd in k3s servers; the value `rke2` implies `--rke2`
+    #[value(alias = "rke2")]
     K3s,
     /// etcd as MicroShift runs it, on one node
     Microshift,
@@ -128,6 +129,9 @@ pub struct KubeArgs {
     /// Like `--plain-kubeadm`, with nodes that are installed from packages and pull their images from a registry
     #[arg(long, default_value_if("flavour", "packaged", "true"), conflicts_with_all = ["etcd", "kubespray"])]
     pub packaged: bool,
+    /// Run stand-ins for RKE2 servers, whose etcd and API server are static pods, with `--flavour k3s`
+    #[arg(long, default_value_if("flavour", "rke2", "true"))]
+    pub rke2: bool,
     /// Also offer the packages and images of the next minor version, with `--flavour packaged`
     #[arg(long)]
     pub upgradable: bool,
@@ -288,6 +292,7 @@ impl UpArgs {
             kubernetes_release: release,
             containerd: self.kube.containerd,
             packaged: self.kube.packaged,
+            rke2: self.kube.rke2,
             upgradable: self.kube.upgradable,
             runtime: self.kube.runtime.unwrap_or_default(),
             addons: self.kube.addons,
@@ -419,6 +424,7 @@ mod tests {
             kubernetes_release: None,
             containerd: None,
             packaged: false,
+            rke2: false,
             upgradable: false,
             runtime: Runtime::default(),
             addons: false,

@@ -26,6 +26,7 @@ impl Evidence {
             Layout::Openshift3 => "okd3",
             Layout::Openshift4 => "openshift4",
             Layout::Rke1 => "rke1",
+            Layout::K3s if spec.rke2 => "rke2",
             Layout::K3s => "k3s",
             Layout::Microshift => "microshift",
             Layout::K0s => "k0s",

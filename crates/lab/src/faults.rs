@@ -67,7 +67,7 @@ userdel etcd";
 const CORRUPT: &str = "dd if=/dev/urandom of=/var/lib/etcd/member/snap/db bs=4096 count=4 \
                        conv=notrunc 2>/dev/null\n";
 
-/// Of OpenShift 3 and RKE 1, with what they run restarted, and of k3s and k0s.
+/// Of OpenShift 3 and RKE 1, with what they run restarted, and of k3s, RKE2 and k0s.
 const EXPIRE_ISSUED: &str = include_str!("scripts/expire-issued.sh");
 
 const FILLING: &str = "/var/lib/etcd/.lab-filling";
@@ -114,6 +114,12 @@ impl Lab {
     /// Where etcd has no unit of its own, what does as much.
     fn within_server(&self, host: &str) -> LabError {
         let (server, data) = match self.state.spec.layout {
+            Layout::K3s if self.state.spec.rke2 => {
+                return LabError::invalid(format!(
+                    "in this lab, etcd is a pod of RKE2's stand-in: stop it with `rrecover lab exec {host} -- \
+                     rke2-killall.sh`, and delete its data with `rm -r /var/lib/rancher/rke2/server/db/etcd`"
+                ));
+            }
             Layout::K3s => ("k3s", "/var/lib/rancher/k3s/server/db/etcd"),
             Layout::K0s => ("k0scontroller", "/var/lib/k0s/etcd"),
             Layout::Microshift => ("microshift", "/var/lib/microshift/etcd"),

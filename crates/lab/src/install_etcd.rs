@@ -1,6 +1,7 @@
 //! Installs and starts etcd on a host, by default exactly as Kubespray's `host` deployment does.
 
 use super::container::{container, script};
+use super::kube::rke2;
 use super::process::Process;
 use super::server::Server;
 use super::state::Host;
@@ -81,7 +82,7 @@ pub(super) async fn install(
         );
     }
     input += &format!("units='{}' member='{}'\n{INSTALL}", units(spec), host.member_name());
-    if let Some(server) = Server::of(spec.layout) {
+    if let Some(server) = Server::of(spec) {
         server.install(lab, &host.name).await?;
     }
     match spec.layout {
@@ -98,6 +99,10 @@ pub(super) async fn install(
         Layout::Rke1 => {
             super::install_docker::install(lab, host).await?;
             input += RKE1;
+        }
+        Layout::K3s if spec.rke2 => {
+            rke2::copy(lab, &host.name).await?;
+            input += rke2::INSTALL;
         }
         Layout::K3s => input += K3S,
         Layout::Microshift => input += MICROSHIFT,
@@ -142,6 +147,7 @@ pub(super) async fn start(spec: &Spec, host: &Host) -> Result<(), LabError> {
         Layout::Openshift4 => "systemctl start lab-pods".to_owned(),
         Layout::Rke1 => "docker start etcd".to_owned(),
         // The others end and start again until they can join the first one.
+        Layout::K3s if spec.rke2 => "systemctl start --no-block rke2-server".to_owned(),
         Layout::K3s => "systemctl start --no-block k3s".to_owned(),
         Layout::Microshift => "systemctl start microshift".to_owned(),
         Layout::K0s => "systemctl start k0scontroller".to_owned(),

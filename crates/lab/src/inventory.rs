@@ -127,6 +127,10 @@ fn hosts_file(state: &State, bastion: bool) -> String {
         text += &format!("\n[masters]\n{masters}\n[nodes]\n{nodes}");
         return text + "\n[OSEv3:children]\nmasters\nnodes\netcd\n";
     }
+    if state.spec.rke2 {
+        let text = text.replace("\n[etcd]\n", "\n[rke2_servers]\n");
+        return text + "\n[rke2_agents]\n\n[rke2_cluster:children]\nrke2_servers\nrke2_agents\n";
+    }
     if state.spec.layout == Layout::K3s {
         let text = text.replace("\n[etcd]\n", "\n[server]\n");
         return text + "\n[agent]\n\n[k3s_cluster:children]\nserver\nagent\n";

@@ -23,7 +23,7 @@ impl Lab {
         spec.check()?;
         let directory = directory_of(&spec.name, spec.directory.as_deref())?;
         prerequisites::need_docker().await?;
-        if spec.kubernetes.is_some() {
+        if spec.kubernetes.is_some() || spec.rke2 {
             prerequisites::need_inotify()?;
         }
         if network::directory(&spec.name).await?.is_some() {
@@ -105,8 +105,11 @@ struct Artefacts {
 impl Artefacts {
     async fn need(spec: &Spec, image: &str) -> Result<Self, LabError> {
         let etcd = programs::need(spec.etcd_version).await?;
-        if let Some(server) = Server::of(spec.layout) {
+        if let Some(server) = Server::of(spec) {
             server.need().await?;
+        }
+        if spec.rke2 {
+            kube::rke2::need().await?;
         }
         let kubernetes = match &spec.kubernetes {
             Some(_) => Some(kube::need(spec, &etcd, image).await?),

@@ -2,7 +2,7 @@
 
 use super::container::container;
 use super::process::Process;
-use super::{LabError, Layout, cache, prerequisites};
+use super::{LabError, Layout, Spec, cache, prerequisites};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ pub(super) struct Server {
     name: &'static str,
     build: &'static str,
     /// The newest that is a Go module, and what the program calls it. Releases have names that Go does not take.
-    version: &'static str,
+    pub(super) version: &'static str,
     release: &'static str,
 }
 
-const K3S: Server = Server {
+pub(super) const K3S: Server = Server {
     name: "k3s",
     build: include_str!("scripts/build-k3s.sh"),
     version: "v1.35.1-0.20260211145931-c5b158798933",
@@ -34,9 +34,9 @@ const K0S: Server = Server {
 
 impl Server {
     /// The one of a lab that is laid out so.
-    pub(super) fn of(layout: Layout) -> Option<Self> {
-        match layout {
-            Layout::K3s => Some(K3S),
+    pub(super) fn of(spec: &Spec) -> Option<Self> {
+        match spec.layout {
+            Layout::K3s if !spec.rke2 => Some(K3S),
             Layout::K0s => Some(K0S),
             _ => None,
         }
@@ -60,12 +60,22 @@ impl Server {
             "building {} from its Go module; this is done once and takes at least 20 minutes",
             self.name
         );
-        prerequisites::need_program("gcc", "gcc").await?;
-        prerequisites::need_file("/usr/include/stdio.h", "libc6-dev").await?;
         let work = cache::workbench()?;
         let out = work.path().join("out");
-        let build = Process::new("nice").args(["sh", "-s", self.version, self.release]).arg(&out);
-        build.directory(work.path()).input(self.build).deadline(DEADLINE).output().await?;
+        compile(self.build, &[self.version, self.release], work.path(), &out).await?;
         std::fs::rename(&out, place).map_err(LabError::file("write", place))
     }
+}
+
+/// Runs a build script in the directory `work`. Its last argument is `out`, the directory for the binary.
+pub(super) async fn compile(
+    script: &'static str,
+    arguments: &[&str],
+    work: &Path,
+    out: &Path,
+) -> Result<(), LabError> {
+    prerequisites::need_program("gcc", "gcc").await?;
+    prerequisites::need_file("/usr/include/stdio.h", "libc6-dev").await?;
+    let build = Process::new("nice").args(["sh", "-s"]).args(arguments).arg(out);
+    build.directory(work).input(script).deadline(DEADLINE).output().await.map(drop)
 }

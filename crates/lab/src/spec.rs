@@ -205,6 +205,9 @@ pub struct Spec {
     /// How an etcd that systemd runs is laid out.
     #[serde(default)]
     pub layout: Layout,
+    /// Whether the servers of [`Layout::K3s`] are stand-ins for RKE2, with static pods and the inventory of rke2-ansible.
+    #[serde(default)]
+    pub rke2: bool,
     /// Whether sudo asks for a password (it is then in the file `become-password`).
     pub sudo_password: bool,
     /// Whether hosts and what runs on them use IPv6 alone.
@@ -236,6 +239,7 @@ impl Spec {
             data: DataDirectory::Plain,
             events: false,
             layout: Layout::Host,
+            rke2: false,
             sudo_password: false,
             ipv6: false,
             subnet: None,
@@ -302,6 +306,9 @@ impl Spec {
         if self.layout.is_foreign() && self.events {
             let reason = "only Kubespray has a separate etcd for events; leave `--events` out";
             return Err(LabError::invalid(reason));
+        }
+        if self.rke2 && (self.layout != Layout::K3s || self.ipv6) {
+            return Err(LabError::invalid("the stand-in for RKE2 needs `--flavour rke2` and IPv4"));
         }
         if self.layout == Layout::Microshift && self.etcd != 1 {
             return Err(LabError::invalid("MicroShift has one node; give `--etcd 1`"));

@@ -23,6 +23,7 @@ mod install;
 pub(super) mod packaged;
 mod programs;
 mod release;
+pub(super) mod rke2;
 mod runtime;
 pub(super) mod sites;
 mod stacked;

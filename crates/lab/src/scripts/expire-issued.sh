@@ -1,4 +1,4 @@
-# Makes every certificate that openshift-ansible, RKE, k3s or k0s issued for this host expire yesterday. Each is
+# Makes every certificate that openshift-ansible, RKE, k3s, RKE2 or k0s issued for this host expire yesterday. Each is
 # reissued by its own CA, with the same key, name and extensions.
 set -eu
 umask 077
@@ -25,8 +25,7 @@ if [ -d /etc/origin/master ]; then
 	done
 	sed -i "s#\(client-certificate-data: \).*#\1$(base64 -w 0 admin.crt)#" admin.kubeconfig
 	systemctl --no-block restart etcd origin-master-api
-elif [ -d /var/lib/rancher/k3s/server/tls/etcd ]; then
-	cd /var/lib/rancher/k3s/server/tls/etcd
+elif cd /var/lib/rancher/*/server/tls/etcd 2>/dev/null; then
 	expire server-client.crt server-client.key server-ca.crt server-ca.key
 	expire client.crt client.key server-ca.crt server-ca.key
 	expire peer-server-client.crt peer-server-client.key peer-ca.crt peer-ca.key
