@@ -134,8 +134,11 @@
         state: aside
         data_dir: "{{ place.data_dir | default(cluster.layout[inventory_hostname].data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
+      when: not cluster.etcd.embedded or inventory_hostname not in cluster.etcd.embedded.without_etcd | default([])
       destructive: true
       undo: none; the old data is kept, but must not be moved back
+
+- import_playbook: k3s/leave.yml
 
 # 5. The members that stay know each other, and not those that left. Their settings come last: they tell a run that
 #    is resumed whether this is done.

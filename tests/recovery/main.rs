@@ -80,6 +80,7 @@ mod rehearsal;
 mod released;
 mod replayed;
 mod rke1;
+mod rke2;
 mod rolled_back;
 mod s3;
 mod salvaged;

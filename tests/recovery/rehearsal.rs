@@ -90,14 +90,20 @@ impl Rehearsal {
         let version = spec.etcd_version.number().replace('.', "");
         let evidence = Evidence::of(&spec);
         let lab = boot(&format!("{tag}-{version}"), spec).await;
+        let home = tempfile::tempdir().unwrap();
+        let lab = Self { lab, home, evidence, environment: Vec::new(), said: RefCell::default() };
+        lab.put_keys().await;
+        lab
+    }
+
+    /// Writes the keys that [`Self::assert_keys`] expects.
+    pub(crate) async fn put_keys(&self) {
         let puts: Vec<String> =
             (0..20).map(|number| format!("put /before/{number:04} value-{number}")).collect();
         // All at once: on a busy machine every command on a host takes seconds.
-        lab.etcdctl("node1", &format!("txn <<'END'\n\n{}\n\n\nEND", puts.join("\n")))
+        self.etcdctl("node1", &format!("txn <<'END'\n\n{}\n\n\nEND", puts.join("\n")))
             .await
             .unwrap();
-        let home = tempfile::tempdir().unwrap();
-        Self { lab, home, evidence, environment: Vec::new(), said: RefCell::default() }
     }
 
     /// The directory that the binary keeps its journals under.

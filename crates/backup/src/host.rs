@@ -119,6 +119,7 @@ impl Host {
         let settings = variables(&[
             ("etcd_binaries", &binaries.cloned().collect::<Vec<_>>().join("\n")),
             ("proxy", &"no".to_owned()),
+            ("unit", &etcd.unit),
             ("saved_parts", &SAVED_PARTS.to_owned()),
         ]);
         // It ends where no kubelet runs.
@@ -126,11 +127,9 @@ impl Host {
             "node_parts() (\n{NODE_PARTS}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}"
         );
         let start = self.kube_layout(etcd, kube).await?.script();
-        self.send(
-            start + &settings + &parts + &shell::backup() + include_str!("host_programs.sh"),
-            into,
-        )
-        .await
+        let adapt = probe::server_layout() + &shell::backup();
+        self.send(start + &settings + &parts + &adapt + include_str!("host_programs.sh"), into)
+            .await
     }
 
     /// Sends the images of the host's containers, as their runtime exports them. Fails if the control plane needs one

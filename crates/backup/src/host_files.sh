@@ -5,12 +5,15 @@
 #   etcd_cert_dir etcd_files    from etcd's configuration
 # The caller also defines node_extras, endpoint, and adapt_backup, in which distributions add to `files`. Follows host_inputs.sh.
 : inputs "${api_manifest-} ${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-}"
-: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${unit-} ${kubeadm_files-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${unit-} ${kubeadm_files-} ${server_env-} ${server_root-}"
 
-# What services read beside it; it may name this host.
+# The services' environment files, which may name this host, and the files of a server's unit.
 environment() {
 	systemctl show kubelet containerd crio docker --property=EnvironmentFiles 2>/dev/null |
 		sed -n 's/^EnvironmentFiles=//; /^\/run\//d; s/ (.*//p'
+	[ -n "$server_root" ] || return 0
+	# shellcheck disable=SC2046,SC2086 # paths without spaces
+	printf '%s\n' $server_env $(unit_property "$unit" FragmentPath) $(unit_property "$unit" DropInPaths) | sed '/^\/run\//d'
 }
 renewal_script() {
 	sed -n 's/^ExecStart=\([^ ]*\).*/\1/p' /etc/systemd/system/k8s-certs-renew.service 2>/dev/null

@@ -1,12 +1,14 @@
 # shellcheck shell=sh
 # Writes the binaries and units of a node and an etcd member to standard output as one tar, so that a host can be set
 # up offline. Host-specific files are saved by host_files.sh. The caller defines `node_parts`, `with_origins`, and
-# `adapt_backup`, in which distributions add to `binaries`. The list of the parts goes into the directory `saved_parts`.
-: inputs "${etcd_binaries-} ${saved_parts-}"
+# `adapt_backup`, in which distributions add to `binaries`, and to the directories of `archives`. The list of the parts
+# goes into the directory `saved_parts`.
+: inputs "${etcd_binaries-} ${saved_parts-} ${unit-}"
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too
-binaries='etcd etcdctl etcdutl' files=''
+binaries='etcd etcdctl etcdutl' files='' archives=''
 other_binaries() { :; }
+locate_server "$unit"
 adapt_backup
 
 parts=$(node_parts 2>/dev/null | with_origins)
@@ -16,6 +18,7 @@ paths() {
 	listed 'program|file' | grep -vxF -e "$optional"
 	for one in $binaries; do command -v "$one"; done
 	printf '%s\n' "${etcd_binaries?}"
+	for one in $archives; do find -L "$one" -type f 2>/dev/null; done
 	other_binaries
 }
 

@@ -26,7 +26,8 @@ impl ClusterStatus {
 
 impl WantedCluster {
     /// Takes each API server's port from its host or a peer. A node gets the address that the cluster uses in place of
-    /// that of SSH, unless `has_address` says that the inventory sets it. Returns whether anything has changed.
+    /// that of SSH, unless `has_address` says that the inventory sets it. A server that is configured to have no member
+    /// is no longer an etcd host. Returns whether anything has changed.
     #[doc(hidden)] // internal
     pub fn adopt_layouts(
         &mut self,
@@ -47,7 +48,7 @@ impl WantedCluster {
         let etcd_follows = self.nodes.iter().any(|node| {
             layout(node).and_then(|it| peers_at(&node.host, &it.node_address)) == Some(true)
         });
-        let mut changed = false;
+        let mut changed = self.drop_servers_without_etcd(status);
         for node in &mut self.nodes {
             let (own, before) = (layout(node), (node.address.clone(), node.api_server.clone()));
             let found = own.and_then(|own| cluster_address(own, node.address.as_deref(), network));
@@ -76,6 +77,15 @@ impl WantedCluster {
             changed |= (&node.address, &node.api_server) != (&before.0, &before.1);
         }
         changed
+    }
+
+    /// Returns whether any was dropped. One host always stays: the variables of the whole cluster are read from it.
+    fn drop_servers_without_etcd(&mut self, status: &ClusterStatus) -> bool {
+        let (before, without) = (self.hosts.len(), status.servers_without_etcd());
+        if self.hosts.iter().any(|it| !without.contains(&it.host)) {
+            self.hosts.retain(|it| !without.contains(&it.host));
+        }
+        self.hosts.len() < before
     }
 }
 

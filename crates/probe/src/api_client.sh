@@ -3,6 +3,7 @@
 # request.sh. `patience` is the timeout of each request in seconds.
 : inputs "${api_host-} ${api_manifest-} ${api_port-} ${config_dir-} ${kube_cert_dir-} ${kubeconfig-} ${manifest_dir-}"
 : inputs "${patience-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_unit-} ${server_without_api-}"
+: inputs "${server_certs-}"
 : outputs "${api_server_process-} ${certs-} ${config-} ${health-} ${namespace_prefix-} ${other_kubelet_units-} ${shared_balancer-}"
 
 config=$config_dir manifests=$manifest_dir certs=$kube_cert_dir
@@ -11,7 +12,7 @@ own_kubeconfig='' other_kubeconfig='' old_client='' api_server_file='' api_serve
 shared_balancer='' other_kubelet_units=''
 adapt_kubernetes
 locate_server "$server_unit"
-more_certificates="${more_certificates-} $server_node" kubectl=${server_kubectl:-kubectl}
+more_certificates="${more_certificates-} $server_node" kubectl=${server_kubectl:-kubectl} certs=${server_certs:-$certs}
 
 # Succeeds if the API server can be asked. Sets `found` if the host should run one.
 find_client() {

@@ -1,9 +1,15 @@
 # shellcheck shell=sh
-# Prints the log of an etcd that should run, but has exited. Requires on_host.sh and exits.sh.
-: inputs "${deployment-} ${pod-} ${unit-}"
+# Prints the log of an etcd that should run, but has exited. Requires on_host.sh, exits.sh and server_layout.sh.
+: inputs "${deployment-} ${logs_as_pod-} ${pod-} ${server_containerd-} ${unit-}"
+: outputs "${runtime_root-}"
 
 # etcd_exit STATE: STATE is the output of service_state.
 etcd_exit() {
+	# A server keeps running while its pod crashes.
+	if [ -n "$logs_as_pod" ] && [ "${1#*MainPID=0}" = "$1" ] && locate_server "$unit" && [ -z "$(server_pod_processes etcd)" ]; then
+		(runtime_root=${server_containerd% *} && container_log "$(pod_log)")
+		return
+	fi
 	case $1 in *ActiveState=activating* | *ActiveState=failed*) ;; *) return 0 ;; esac
 	case ${pod:-$deployment}:$1 in
 	pod:*) container_log "$(pod_log)" ;;

@@ -7,7 +7,7 @@
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-}"
+: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
 
 file() { [ ! -f "$1" ] || { cat -- "$1" && echo; } 2>/dev/null | lines; }
 
@@ -220,7 +220,7 @@ etcd_log 2 | lines
 
 # The syncs that took etcd more than a second, and the elections, among the last 5000 lines of the last six hours.
 section slow
-if [ -n "$pod" ]; then
+if [ -n "$pod$logs_as_pod" ]; then
 	# shellcheck disable=SC2086 # a pattern
 	tail -q -n 5000 $pod_logs 2>/dev/null | awk -v "since=$(date -d "@$(($(date +%s) - 21600))" +%FT%T)" '$1 >= since && /^[0-9]/'
 elif [ "$deployment" = container ]; then

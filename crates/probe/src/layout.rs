@@ -30,6 +30,8 @@ pub async fn configuration(
     let mut round_trips = 0;
     // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
     let is_service = declared.deployment.is_none_or(|how| how == Deployment::Host);
+    let is_embedded = declared.deployment == Some(Deployment::Embedded);
+    let server = if is_embedded { super::server_layout() } else { String::new() };
     loop {
         let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
         let inputs = [
@@ -40,8 +42,8 @@ pub async fn configuration(
             ("binaries", &BINARIES.join(" ")),
             ("files", &list),
         ];
-        let text =
-            script::prelude(limits) + &variables(&inputs) + PREAMBLE + include_str!("layout.sh");
+        let start = script::prelude(limits) + &variables(&inputs) + PREAMBLE;
+        let text = start + &server + include_str!("layout.sh");
         let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
         let mut facts = facts(&Sections::parse(&answer)?);
         let configuration = Configuration::find(&facts, declared);
@@ -62,7 +64,8 @@ pub async fn configuration(
     }
 }
 
-/// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that a server or Docker runs etcd.
+/// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that Docker runs etcd, or a
+/// server that does not embed it.
 ///
 /// # Errors
 /// Fails in the same cases as [`configuration`].
@@ -71,8 +74,9 @@ pub async fn layout(
     run_as: Option<RunAs>,
     declared: &EtcdPaths,
 ) -> Result<Layout, LookError> {
-    if declared.deployment.is_some_and(|how| !matches!(how, Deployment::Host | Deployment::Kubeadm))
-    {
+    let is_read =
+        |how| matches!(how, Deployment::Host | Deployment::Kubeadm | Deployment::Embedded);
+    if !declared.deployment.is_none_or(is_read) {
         return Ok(Layout::declared(declared));
     }
     let limits = ProbeLimits::patient();
@@ -98,6 +102,9 @@ fn facts(sections: &Sections<'_>) -> Facts {
         address: route.nth(1).map(str::to_owned),
         binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
         files: sections.all().filter_map(file).collect(),
+        of_server: <[&str; 2]>::try_from(sections.lines("server"))
+            .ok()
+            .map(|it| it.map(str::to_owned)),
         ..Facts::default()
     };
     let loaded = sections.services().filter(|(_, it)| it.contains(&"LoadState=loaded"));

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Prints the facts from which a host's layout is derived, and writes nothing. Runs after script.sh.
 # `files` has more files to print, a path or a pattern per line. Unless `is_service` is true, no unit or file is printed.
-: inputs "${binaries-} ${env_file-} ${files-} ${is_service-} ${unit-}"
+: inputs "${binaries-} ${env_file-} ${files-} ${is_service-} ${server_certs-} ${server_etcd_data-} ${unit-}"
 
 # Prints a file in base64, unless the file is a binary.
 print_file() {
@@ -27,6 +27,13 @@ section binaries
 for name in $binaries; do
 	! command -v "$name" >/dev/null || { printf '|' && command -v "$name"; }
 done
+
+# Defined only for an etcd that is embedded in a server.
+if command -v locate_server >/dev/null; then
+	locate_server "$unit"
+	section server
+	[ -z "$server_etcd_data" ] || printf '|%s\n' "$server_etcd_data" "$server_certs/etcd"
+fi
 
 [ "$is_service" = true ] || { section end && exit; }
 

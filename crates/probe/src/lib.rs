@@ -300,7 +300,7 @@ async fn observe_host(
         unfinished(look.unanswered.clone())
     };
     let seen = HostStatus { clock_offset_ms: look.clock_offset_ms, kube, ..seen };
-    if !target.etcd {
+    if !target.etcd || seen.server().is_some_and(|it| it.without_etcd) {
         return (seen, None);
     }
     if seen.server().is_some_and(|it| it.datastore != Datastore::Etcd) {

@@ -1,16 +1,16 @@
 //! Parses the output of `server.sh`: the unit and the datastore of a server that runs the whole control plane.
 
-use super::exits::value;
+use super::exits::{self, value};
 use super::node::{quoted, service};
 use super::sections::Sections;
 use rrecover_model::distribution::shell;
-use rrecover_model::kube::server::{Datastore, DeletedDatabase, ServerFacts};
+use rrecover_model::kube::server::{Datastore, DeletedDatabase, PodFailure, ServerFacts};
 
 pub(super) const SERVER: &str = include_str!("server.sh");
 
-/// Returns the script that defines the function `locate_server`.
+/// Returns the script that defines the function `locate_server`, and those for the server's static pods.
 pub fn server_layout() -> String {
-    shell::server() + include_str!("server_layout.sh")
+    shell::server() + include_str!("server_layout.sh") + include_str!("server_pods.sh")
 }
 
 /// Returns `None` for a host that was not probed as a server.
@@ -32,7 +32,21 @@ pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
         deleted: deleted(lines),
         has_token: value(sections.lines("state_files"), "token").is_some(),
         integrity: None,
+        without_etcd: value(lines, "without_etcd").is_some(),
+        failing_pods: sections.all().filter_map(failing_pod).collect(),
     })
+}
+
+/// Parses a section of `failing_pods`; `None` for any other section, and for a pod that has shown no error.
+fn failing_pod((section, lines): (&str, &[&str])) -> Option<(String, PodFailure)> {
+    let name = section.strip_prefix("server_pod ")?.to_owned();
+    // The kubelet only reports that it waits after a crash. The reason is in the container's log.
+    let of_kubelet = value(lines, "kubelet").filter(|it| !it.contains("CrashLoopBackOff"));
+    let (error, log) = match of_kubelet.and_then(quoted) {
+        Some(error) => (format!("the kubelet cannot start {name}: {error}"), "kubelet_log"),
+        None => (format!("{name} exits: {}", exits::crash(lines)?), "attempt"),
+    };
+    Some((name, PodFailure { error, log: value(lines, log)?.to_owned() }))
 }
 
 /// Returns the server's open files, if one of them is no longer at its path.

@@ -2,6 +2,7 @@
 # Locates the files of a server that runs the whole control plane, and writes nothing. Requires adapt_server.
 : outputs "${datastore-} ${server_born-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-} ${server_root-}"
 : outputs "${server_ca-} ${server_caches-} ${server_containerd-} ${server_snapshots-} ${server_stored-} ${server_without_api-}"
+: outputs "${server_certs-} ${server_etcd_data-} ${server_founds-} ${server_kubelet_log-} ${server_pods-} ${server_without_etcd-}"
 
 # locate_server UNIT: sets these variables, as far as the distribution knows them.
 #   server_root, server_config          the data directory; the patterns of the configuration files
@@ -13,10 +14,15 @@
 #   server_caches, server_stored        the patterns of the files that it creates again, or takes from its datastore
 #   server_containerd                   the root and the state directory of its own containerd
 #   server_without_api                  `yes` if it runs no API server
+#   server_without_etcd                 `yes` if it uses the etcd of other servers, and has no member
+#   server_founds                       `yes` if it has no server to join: without data, it would create a new cluster
+#   server_certs, server_etcd_data      its certificates and etcd's data, only if its data directory is not the default
+#   server_pods, server_kubelet_log     the names of its static pods, and the log of the kubelet that runs them
 #   datastore                           `etcd`, `sqlite PATH` or `external SCHEME`
 locate_server() {
 	server_unit=$1 server_root='' server_config='' server_kubeconfig='' server_kubectl='' server_node='' server_born=''
 	server_ca='' server_snapshots='' server_caches='' server_stored='' server_containerd='' server_without_api='' datastore=etcd
+	server_without_etcd='' server_founds='' server_certs='' server_etcd_data='' server_pods='' server_kubelet_log=''
 	[ -n "$server_unit" ] || return 0
 	server_shown=$(timeout 2 systemctl show "$server_unit" -p Environment,EnvironmentFiles,ExecStart,MainPID 2>/dev/null) || :
 	server_env=$(printf '%s\n' "$server_shown" | sed -n 's/^EnvironmentFiles=\([^ ]*\).*/\1/p')
@@ -37,6 +43,8 @@ server_open_files() {
 # read encrypted Secrets.
 server_token() { :; }
 server_encrypts() { :; }
+# And this one, which gives the host what the server needs to start, or calls `refuse`. It is only for steps.
+prepare_server() { :; }
 
 # server_setting NAME [DEFAULT [LETTER]]: prints a flag, also by its short form, or else the key of the configuration, or
 # else the environment variable.

@@ -325,6 +325,7 @@ impl Session {
         let mut names: IndexSet<&str> =
             wanted.hosts.iter().map(|host| host.host.as_str()).collect();
         names.extend(&senders);
+        names.extend(wanted.servers.iter().map(|server| server.host.as_str()));
         // Certificate renewal and a rebuild from backup also affect hosts that are not nodes.
         let all = matches!(wanted.goal, Goal::Renew { .. } | Goal::Bootstrap);
         names.extend(wanted.others.iter().filter(|_| all).map(|other| other.host.as_str()));

@@ -40,15 +40,27 @@
   any_errors_fatal: true
   vars:
     rr_phase: Back up etcd
+    data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
   tasks:
+    # The member of an RKE2 server is healthy even while the server is stopped, but the server takes the snapshot.
+    - name: Start the server if it is stopped
+      service:
+        name: "{{ etcd_unit }}"
+        state: started
+      when: cluster.distribution == 'rke2'
+      timeout: 1500
+
+    # The command reads the server's configuration file, but not its unit.
     - name: Save a snapshot
-      command: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}"
+      command: >-
+        {{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}
+        {{- ' --data-dir ' ~ data_dir | dirname | dirname | dirname | quote if data_dir is search('/server/db/etcd$') else '' }}
       environment:
         PATH: /usr/local/bin:/usr/bin:/bin:/opt/bin:/opt/rke2/bin
       timeout: 1800
 
-# Old members would go on beside a new cluster. Pods keep running. One that leaves is stopped after its member is removed:
-# of two, the other alone would have no quorum to do that.
+# Old members would go on beside a new cluster. Workloads keep running. One that leaves is stopped after its member is
+# removed: of two, the other alone would have no quorum to do that.
 - name: Stop servers that must not run
   hosts: >-
     {{ cluster.etcd.retire
@@ -66,12 +78,36 @@
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}
 
+    - name: Keep it from starting without data
+      embedded_etcd:
+        state: held
+        data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
+      vars: {rr_detail: true}
+
     - name: Move etcd's old data aside
       etcd_restore:
         state: aside
-        data_dir: "{{ etcd_data_dir | default(omit) }}"
+        data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
       destructive: true
       undo: none; the old data is kept, but must not be moved back
+
+# Their API servers would keep objects in their caches that the new cluster does not have.
+- name: Stop the servers without etcd
+  hosts: &without_etcd >-
+    {{ cluster.etcd.embedded.without_etcd | default([])
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars:
+    rr_phase: Stop etcd
+  tasks:
+    - name: Stop the server and its API server
+      etcd_service:
+        state: stopped
+        unit: "{{ etcd_unit }}"
+      destructive: true
+      undo: systemctl enable --now {{ etcd_unit }}
 
 - name: Make one server a new cluster
   hosts: "{{ [cluster.etcd.embedded.reset] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}"
@@ -85,9 +121,10 @@
     - name: Reset its etcd
       embedded_etcd:
         state: reset
+        data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
         aside: "{{ cluster.etcd.embedded.aside or '' }}"
         snapshot: "{{ '/var/lib/rrecover/' ~ run_id ~ '/etcd-snapshot-given.db' if cluster.etcd.embedded.snapshot else '' }}"
-      timeout: 1800
+      timeout: 2700
       destructive: true
       undo: >-
         systemctl stop {{ cluster.layout[inventory_hostname].unit }}, put `db/etcd.rrecover-<run>` back as `db/etcd`, then
@@ -99,7 +136,23 @@
         name: "{{ etcd_unit | default('k3s') }}"
         state: started
         enabled: true
-      timeout: 600
+      timeout: "{{ 1500 if cluster.distribution == 'rke2' else 600 }}"
+
+# Their kubelets watch from revisions that the new cluster may not have reached. The recovery does not depend on them.
+- name: Restart the agents after the reset
+  hosts: >-
+    {{ (groups.agent | default([]) + groups.rke2_agents | default([]))
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}
+  gather_facts: false
+  become: true
+  ignore_unreachable: true
+  vars:
+    rr_same_phase: true
+  tasks:
+    - name: Restart the agent if it runs
+      command: systemctl try-restart --no-block {{ cluster.distribution }}-agent
+      ignore_errors: true
+      timeout: 60
 
 # A server may exit once its member is removed. Restarted by systemd, it would join again, and quorum might depend on it
 # when it is stopped.
@@ -131,9 +184,10 @@
   vars:
     rr_about: etcd.dead
     rr_phase: Remove etcd members
+    state_dir: "{{ cluster.layout[inventory_hostname].data_dir | dirname | dirname | dirname }}"
     kubectl: >-
       {{ 'k3s kubectl' if etcd_unit | default('k3s') == 'k3s'
-         else '/var/lib/rancher/rke2/bin/kubectl --kubeconfig /etc/rancher/rke2/rke2.yaml' }}
+         else (state_dir ~ '/bin/kubectl') | quote ~ ' --kubeconfig ' ~ (state_dir ~ '/server/cred/admin.kubeconfig') | quote }}
   tasks:
     # A member is called as its node, with some digits behind it.
     - name: Delete its node
@@ -163,7 +217,10 @@
     me: "{{ cluster.etcd.promised | selectattr('host', 'equalto', inventory_hostname) | first }}"
     server: "{{ etcd_unit | default('k3s') | regex_replace('-server$', '') }}"
     unit: "{{ etcd_unit | default('k3s') }}"
-    state_dir: "{{ etcd_data_dir | dirname | dirname | dirname }}"
+    # A new host gets the configuration of the server that it joins, and with it the data directory.
+    own_data: "{{ cluster.layout[inventory_hostname].data_dir }}"
+    near_data: "{{ cluster.layout[cluster.etcd.coordinator].data_dir }}"
+    state_dir: "{{ near_data | dirname | dirname | dirname }}"
     # As long as it is there, the host has only a part of the configuration.
     mark: /var/lib/rrecover/installing
   tasks:
@@ -171,7 +228,7 @@
     - name: Check whether it has a server
       shell: |
         systemctl cat {{ unit }} >/dev/null && [ ! -e {{ mark }} ] || exit 1
-        [ {{ server }} = k3s ] || [ -d {{ state_dir }}/server/tls ] || ls /etc/rancher/{{ server }}/config.yaml*
+        [ {{ server }} = k3s ] || [ -d {{ own_data | dirname | dirname }}/tls ] || ls /etc/rancher/{{ server }}/config.yaml*
       register: service
       failed_when: false
       changed_when: false
@@ -192,6 +249,7 @@
               find -L $config -type f ! -name {{ server }}.yaml
               echo {{ state_dir }}/server/token
               find -L {{ state_dir }}/agent/images {{ state_dir }}/agent/etc/containerd/*.tmpl -type f
+              PATH=$PATH:/usr/local/bin:/opt/rke2/bin command -v {{ server }}-killall.sh
               grep -ls -e vm.panic_on_oom -e kernel.panic_on_oops /etc/sysctl.d/*.conf
               # The binary, and the files that its arguments and its configuration name.
               { property ExecStart; cat $config/config.yaml $config/config.yaml.d/* $config/registries.yaml; } |
@@ -200,7 +258,6 @@
               case $path in /run/* | /proc/* | /var/log/* | *.log | /etc/resolv.conf | /etc/hosts) continue ;; esac
               [ ! -f "$path" ] || echo "$path"
             done
-            ! id etcd >/dev/null 2>&1 || echo 'has the user etcd' >&2
           delegate_to: "{{ cluster.etcd.coordinator }}"
           register: listed
           changed_when: false
@@ -208,15 +265,6 @@
 
         - name: Mark the host as being installed
           shell: mkdir -p -m 0700 {{ mark | dirname }} && touch {{ mark }}
-
-        # The CIS profile runs etcd as this user.
-        - name: Create the user etcd
-          user:
-            name: etcd
-            system: true
-            create_home: false
-            shell: /sbin/nologin
-          when: "'has the user etcd' in listed.stderr"
 
         - name: Copy the server, its configuration and its token
           peer_copy:
@@ -245,10 +293,25 @@
     - name: Start the server without data
       embedded_etcd:
         state: joined
+        data_dir: "{{ own_data if service.rc == 0 else near_data }}"
         server: "{{ near.client_url | regex_replace(':[0-9]+$', '') }}:{{ 9345 if etcd_unit | default('k3s') == 'rke2-server' else api_port | default(6443) }}"
-      timeout: 900
+      timeout: 1800
 
     - name: Start it at boot
       service:
         name: "{{ etcd_unit | default('k3s') }}"
         enabled: true
+
+- name: Start the servers without etcd
+  hosts: *without_etcd
+  gather_facts: false
+  become: true
+  vars:
+    rr_phase: Set up etcd members
+  tasks:
+    - name: Start the server again
+      service:
+        name: "{{ etcd_unit }}"
+        state: started
+        enabled: true
+      timeout: 1500

@@ -93,6 +93,10 @@ fn log_scripts(
                 format!("journalctl -u {} -n 200 --no-pager -o cat", quote(unit)),
             ));
         }
+        let failing = seen.server().into_iter().flat_map(|it| &it.failing_pods);
+        scripts.extend(failing.map(|(pod, it)| {
+            (format!("{pod}-failure"), format!("tail -n 200 {}", quote(&it.log)))
+        }));
         // The log before the newest has the reason for a restart.
         for pod in kube.logs.keys().filter(|pod| *pod != "etcd") {
             let files = format!("{}/*_{}-*/*/*.log", quote(&kube.layout.pod_log_dir), quote(pod));

@@ -42,7 +42,8 @@ impl ExitWatch {
         if self.checked.elapsed() < INTERVAL {
             return Ok(());
         }
-        let script = etcdctl.script(&[EXITS, ETCD_EXIT, SCRIPT].concat());
+        let script =
+            etcdctl.script(&[EXITS, &rrecover_probe::server_layout(), ETCD_EXIT, SCRIPT].concat());
         let text = script.output(etcdctl.context).await?.stdout_text();
         self.checked = Instant::now();
         let lines: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix('|')).collect();

@@ -123,6 +123,8 @@ const CHAIN: &[(Link, Check, &[Link])] = &[
         &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects]),
     (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Restarts, Objects, Admission]),
     (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Restarts, Objects, Admission]),
+    (Controller(Pod::ControllerManager), Check::Server(|_, it| server::pod(it, Pod::ControllerManager)), &[Server, Quorum, ApiServer]),
+    (Controller(Pod::Scheduler), Check::Server(|_, it| server::pod(it, Pod::Scheduler)), &[Server, Quorum, ApiServer]),
     (Stale(None), Check::Node(stale::kubelet), &[Runtime, Kubelet, Admission]),
     (Stale(Some(Pod::ApiServer)), Check::Node(stale::api_server), &[Shared, Kubelet, Manifest(Pod::ApiServer)]),
     (Stale(Some(Pod::ControllerManager)), Check::Node(|node| stale::controller(node, Pod::ControllerManager)),

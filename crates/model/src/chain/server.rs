@@ -1,6 +1,6 @@
 //! Checks the links of a server that runs the whole control plane: its database, its unit, its API and its node.
 
-use super::finding::{Fault, State, on_hosts};
+use super::finding::{Fault, Pod, State, on_hosts};
 use super::{Node, api, known_errors, own_state, services};
 use crate::decision::Remedy;
 use crate::kube::facts::EMPTY;
@@ -70,7 +70,11 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
         Unit::Absent => server.born.map(|_| format!("{unit} is down on WHO"))?,
         Unit::Inactive => format!("{unit} is down on WHO"),
         _ if crashes => format!("{unit} crashes on WHO"),
-        _ => return hangs(node, server).filter(|_| !is_young),
+        _ => {
+            let is_down = node.host.etcd.is_some_and(|(_, member)| super::etcd::is_down(member));
+            let of_etcd = pod(server, Pod::Etcd).filter(|_| is_down);
+            return of_etcd.or_else(|| hangs(node, server).filter(|_| !is_young));
+        }
     };
     let mut fault = services::down(node, &summary, unit, server.state, service);
     // The installer leaves an empty environment file, but no empty configuration.
@@ -85,7 +89,9 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     if let Some((view, member)) = node.host.etcd.filter(|_| !fault.independent) {
         let has_peers = view.quorum.present || view.quorum.voters == 1;
         let has_data = member.healthy() || super::etcd::is_down(member);
-        (server.state != Unit::Inactive && has_peers && has_data).then_some(())?;
+        // A member that is a static pod outlives its server.
+        let is_orphan = member.view.is_some() && server.state == Unit::Inactive;
+        (is_orphan || (server.state != Unit::Inactive && has_peers && has_data)).then_some(())?;
     }
     let verdict = if crashes { NodeVerdict::ApiServerCrash } else { NodeVerdict::ApiServerDown };
     Some(services::with_changes(node, service, fault.verdict(verdict)))
@@ -104,6 +110,19 @@ fn hangs(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     })
 }
 
+/// Returns the fault of a static pod of the server that does not run because of an error.
+pub(super) fn pod(server: &ServerFacts, pod: Pod) -> Option<State> {
+    let failure = server.failing_pods.get(pod.name())?;
+    let summary = format!("the static pod {} is down on WHO", pod.name());
+    let log = format!("tail -n 50 {}", failure.log);
+    let fault = known_errors::fault(&summary, &failure.error, &log).seen([failure.error.clone()]);
+    Some(match pod {
+        Pod::Etcd => fault.verdict(NodeVerdict::ApiServerDown).into(),
+        Pod::ApiServer => fault.verdict(NodeVerdict::ApiServerCrash).into(),
+        Pod::ControllerManager | Pod::Scheduler => fault.into(),
+    })
+}
+
 pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let lacks_client =
         node.kube.facts.admin_error.iter().any(|it| it.starts_with("the host has no"));
@@ -111,6 +130,9 @@ pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
         Ok(api) if api.failing.is_empty() => return None,
         Ok(api) => format!("the API server is not ready: {} fails", api.failing.join(", ")),
         Err(_) if server.state == Unit::Absent => return None,
+        Err(_) if server.failing_pods.contains_key(Pod::ApiServer.name()) => {
+            return pod(server, Pod::ApiServer);
+        }
         Err(_) if lacks_client && server.state == Unit::Active => {
             let why =
                 "the API, a write and the nodes, for lack of the server's kubeconfig or kubectl";

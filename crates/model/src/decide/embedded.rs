@@ -15,6 +15,11 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
     view.embedded().then(|| reset(view))
 }
 
+/// Returns a plan that changes nothing yet.
+pub(super) fn unchanged(view: &EtcdView<'_>) -> EmbeddedEtcd {
+    EmbeddedEtcd { without_etcd: view.status.servers_without_etcd(), ..EmbeddedEtcd::default() }
+}
+
 fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let (node, survivors) = match view.snapshot {
         None => survivor::choose(view)?,
@@ -37,12 +42,12 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
             .etcd()
             .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
             .map(survivor::source_dir),
-        ..EmbeddedEtcd::default()
+        ..unchanged(view)
     });
     confirm(view, node, &survivors, &mut draft);
     confirm_unseen(view, &mut draft);
     if view.snapshot.is_some() && view.salvaged.is_none() {
-        draft.warn("the server can't raise the revision: afterwards, restart the agents, and the pods that watch the API (I-13)");
+        draft.warn("the server can't raise the revision: afterwards, restart the pods that watch the API, and any agent that the plan doesn't restart (I-13)");
     }
     let base = Base { kept: vec![identity], version: None, db_bytes: survivor::db_bytes(node) };
     grow::grow(view, &base, &mut draft)?;
@@ -66,7 +71,7 @@ pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
         ));
     }
     let renew = due.iter().map(|node| node.label()).collect();
-    draft.etcd.embedded = Some(EmbeddedEtcd { renew, ..EmbeddedEtcd::default() });
+    draft.etcd.embedded = Some(EmbeddedEtcd { renew, ..unchanged(view) });
     draft.kube = Some(KubeDecision::default());
     draft
 }

@@ -3,8 +3,8 @@
 use super::dead_members::{dead_member, is_converged};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::names::coordinator;
-use super::{api_endpoint, endpoints, grow, names};
-use crate::decision::{Action, EmbeddedEtcd, JoiningMember, WantedNode};
+use super::{api_endpoint, embedded, endpoints, grow, names};
+use crate::decision::{Action, JoiningMember, WantedNode};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::goal::Removal;
 use crate::kube::decision::{KubeDecision, LeavingNode};
@@ -114,7 +114,7 @@ impl<'a> Leaving<'_, 'a> {
         etcd.promised.clone_from(&kept);
         etcd.coordinator = coordinator(view, &stays);
         etcd.retire = self.retire();
-        etcd.embedded = view.embedded().then(EmbeddedEtcd::default);
+        etcd.embedded = view.embedded().then(|| embedded::unchanged(view));
         if !view.stacked() && !view.embedded() {
             etcd.forget_certificates_of = self
                 .removal
@@ -151,6 +151,9 @@ impl<'a> Leaving<'_, 'a> {
             // With two members left, removing another would leave only one copy of the data.
             let way = if voters == 2 { "add a member" } else { "add a member, or remove one more" };
             draft.warn(format!("{voters} members are left: {}; {way}", grow::tolerance(voters)));
+        }
+        for host in view.status.servers_without_etcd().iter().filter(|host| self.leaves(host)) {
+            draft.warn(format!("{host} has no etcd member, so only its server is stopped: delete its node with kubectl"));
         }
         Ok(())
     }
@@ -203,11 +206,15 @@ impl<'a> Leaving<'_, 'a> {
             .remedy("repair etcd first: `rrecover play recover-control-plane`"))
     }
 
-    /// Returns the hosts being removed that are reachable and still have an etcd service or etcd data.
+    /// Returns the hosts being removed that are reachable and still have an etcd service, etcd data, or a
+    /// server without a member.
     fn retire(&self) -> Vec<String> {
         let traces = |host: &&String| {
             let etcd = self.seen(host).and_then(|seen| seen.etcd.as_ref());
+            let server = self.seen(host).and_then(HostStatus::server).filter(|it| it.without_etcd);
             etcd.is_some_and(EtcdHost::has_traces)
+                || server
+                    .is_some_and(|it| it.state != Unit::Inactive || it.service.enabled == "enabled")
         };
         self.removal.hosts.iter().filter(traces).cloned().collect()
     }

@@ -5,7 +5,7 @@ use crate::decision::{Action, MemberVerdict};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::quorum_options::{QuorumOptions, can_start, survivors};
 use crate::replica::{Replica, newest_restore};
-use crate::status::{EtcdHost, LeftoverKind};
+use crate::status::{EtcdHost, LeftoverKind, Unit};
 
 /// Plans to start the stopped members of a cluster with quorum, except members that are marked broken.
 pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
@@ -14,8 +14,18 @@ pub(super) fn stopped_members(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
         .filter(|node| matches!(node.verdict, MemberVerdict::EtcdDown | MemberVerdict::NoSpace))
         .filter(|node| node.view.is_none() && !node.declared())
         .filter(|node| can_start(view, node))
+        .chain(view.members().filter(|node| has_outlived_server(view, node)))
         .collect();
     start(view, &stopped)
+}
+
+/// Whether a healthy member is a static pod whose server is stopped. Snapshots and changes of members need the server.
+fn has_outlived_server(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
+    view.embedded()
+        && node.verdict == MemberVerdict::Healthy
+        && !node.declared()
+        && !view.wanted.started.contains(&node.label())
+        && node.etcd().is_some_and(|etcd| matches!(etcd.unit, Unit::Inactive | Unit::Failed))
 }
 
 /// Plans to start stopped members if that restores quorum. Members marked broken start only if quorum needs them.

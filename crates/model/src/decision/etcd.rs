@@ -130,6 +130,9 @@ pub struct EmbeddedEtcd {
     /// Hosts whose servers are restarted, which makes them reissue their certificates.
     #[serde(default)]
     pub renew: Vec<String>,
+    /// Hosts whose servers have no member. They are restarted by a reset or a renewal.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub without_etcd: Vec<String>,
 }
 
 /// A member to be removed.

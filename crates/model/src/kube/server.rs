@@ -2,6 +2,7 @@
 
 use super::facts::Service;
 use crate::unit::Unit;
+use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
 /// SQLite's errors for a damaged file.
@@ -32,6 +33,21 @@ pub struct ServerFacts {
     pub has_token: bool,
     /// The result of SQLite's integrity check on a copy of the database; `None` if none was made.
     pub integrity: Option<Result<(), String>>,
+    /// Whether the server is configured to use the etcd of other servers, and has no member.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub without_etcd: bool,
+    /// The server's static pods that do not run because of an error, by name.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub failing_pods: IndexMap<String, PodFailure>,
+}
+
+/// Why a static pod of a server does not run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PodFailure {
+    /// A sentence that quotes the error of the pod or of the kubelet.
+    pub error: String,
+    /// The path of the log that has the error.
+    pub log: String,
 }
 
 /// The files of a database that exists only as long as its server runs, as paths in `/proc`.

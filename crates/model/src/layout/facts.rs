@@ -22,6 +22,8 @@ pub struct Facts {
     pub files: IndexMap<String, File>,
     /// The layout of Kubernetes, if etcd may be a static pod.
     pub kubernetes: Option<Box<KubeLayout>>,
+    /// The directories of etcd's data and certificates, if it is embedded in a server whose data directory was changed.
+    pub of_server: Option<[String; 2]>,
 }
 
 #[derive(Debug, Clone, Default)]

@@ -112,6 +112,11 @@ impl Layout {
             binaries: facts.binaries.clone(),
             ..Self::declared(declared)
         };
+        let of_server = facts.of_server.clone().map(|it| it.map(|path| usable(Some(path))));
+        if let Some([Some(data_dir), Some(cert_dir)]) = of_server {
+            let members_file = format!("{data_dir}/config");
+            return Self { data_dir, cert_dir, members_file, ..layout };
+        }
         if !configuration.is_member() {
             layout.kubernetes.clone_from(&facts.kubernetes);
             let paths = layout.pod().map(PodManifest::etcd_paths).unwrap_or_default();

@@ -53,10 +53,11 @@ impl Layout {
         let pod_cert_dir =
             pod_ca.as_ref().and_then(|ca| ca.strip_suffix("/ca.crt")).map(str::to_owned);
         let etcd = self.binaries.get("etcd").filter(|_| self.has_member() && !self.in_container);
+        let is_embedded = declared.deployment == Some(Deployment::Embedded);
         let inputs = [
             ("deployment", declared.deployment.map_or("", Deployment::name)),
             ("unit", &self.unit),
-            ("env_file", &declared.env_file),
+            ("env_file", if is_embedded { &self.members_file } else { &declared.env_file }),
             ("cert_dir", &self.cert_dir),
             ("manifest", &self.manifest(declared)),
             (

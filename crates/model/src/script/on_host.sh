@@ -101,6 +101,8 @@ kubelet_unit=kubelet pod_logs="$pod_log_dir/kube-system_etcd-*/etcd/*.log"
 # For a server that runs etcd: the files that configure etcd, and etcd's own unit if it has one.
 server_files='' server_etcd_unit=''
 has_operator=''
+# Non-empty if etcd's log is that of a pod, although a unit controls etcd.
+logs_as_pod=''
 server_settings() { :; }
 server_etcd_version() { :; }
 other_client_certificate() { return 1; }
@@ -284,7 +286,7 @@ pod_log() {
 
 # etcd_log SECONDS: prints the last lines of etcd's log, with a timeout of SECONDS.
 etcd_log() {
-	if [ -n "$pod" ]; then
+	if [ -n "$pod$logs_as_pod" ]; then
 		last=$(pod_log)
 		[ -z "$last" ] || tail -n 200 "$last" 2>/dev/null
 	elif [ "$deployment" = container ]; then

@@ -35,6 +35,13 @@ impl HostStatus {
 }
 
 impl ClusterStatus {
+    /// Returns the hosts whose servers use the etcd of other servers.
+    pub(crate) fn servers_without_etcd(&self) -> Vec<String> {
+        let hosts =
+            self.hosts.iter().filter(|(_, it)| it.server().is_some_and(|it| it.without_etcd));
+        hosts.map(|(name, _)| name.clone()).collect()
+    }
+
     /// Returns the datastore with a host that uses it, if the servers have no etcd. SQLite serves only one host: among
     /// several, it shows a server that has lost its configuration.
     #[doc(hidden)] // internal

@@ -1,20 +1,22 @@
 //! `embedded_etcd`: resets embedded etcd to one member (k3s, RKE2), or joins it to a cluster (k3s, RKE2, k0s).
 //!
 //! The server is started once with extra arguments and resets or joins etcd itself, so that its own state stays valid.
-//! Before a reset, a copy of etcd's data is saved next to the data directory.
+//! Before a reset, a copy of etcd's data is saved next to the data directory. Until a server has joined, it is held:
+//! systemd does not start it without data, with which it would create a cluster of its own.
 
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::{data_dir, etcdctl};
 use rrecover_model::distribution::Distribution;
+use rrecover_model::script::PREAMBLE;
 
 pub(super) struct EmbeddedEtcd;
 
 const START: &str = include_str!("start.sh");
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter::required("state").one_of(&["joined", "reset"]),
+    Parameter::required("state").one_of(&["held", "joined", "reset"]),
     Parameter::optional("server"),
     Parameter::optional("token_file"),
     Parameter::optional("snapshot"),
@@ -36,6 +38,9 @@ impl Module for EmbeddedEtcd {
         });
         let server = servers.and_then(|one| one.conventions().server.as_ref());
         let unit = unit.as_deref().or(server.map(|server| server.unit)).unwrap_or_default();
+        if args.text("state").ok().flatten().is_some_and(|state| state == "held") {
+            return vec![format!("keep {unit} from starting without etcd's data")];
+        }
         let program = server.map_or(unit, |server| server.command);
         let how = arguments(args).unwrap_or_default();
         vec![format!("systemctl stop {unit}"), format!("{program} … {how}")]
@@ -46,6 +51,10 @@ impl Module for EmbeddedEtcd {
         let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", "")?;
         let state = args.required_text("state")?;
         let arguments = arguments(args)?;
+        let held = format!("{} does not create a cluster of its own", paths.unit);
+        if context.check && state == "held" {
+            return Ok(Outcome::changed(held));
+        }
         if context.check {
             return Ok(Outcome::changed(format!("would start {} with {arguments}", paths.unit)));
         }
@@ -59,11 +68,14 @@ impl Module for EmbeddedEtcd {
             .set("state", &state)
             .set("token_file", &given(args, "token_file")?.unwrap_or_default())
             .set("arguments", &arguments)
+            .then(PREAMBLE)
+            .then(&rrecover_probe::server_layout())
             .then(data_dir::PROCESS)
             .then(START)
             .run(context, "starting the server", &format!("systemctl start {}", paths.unit))
             .await?;
         Ok(Outcome::changed(match state.as_str() {
+            "held" => &held,
             "reset" => "etcd is a new cluster of one member",
             _ => "the server has joined the cluster",
         }))

@@ -6,12 +6,15 @@
 #   aside      data that was moved aside, used if the data directory has none
 #   snapshot   a snapshot to restore instead of the data, if any
 #   run        the run's id
-#   state      `reset`: become a new one-member cluster and exit; `joined`: join a cluster and keep running
+#   state      `reset`: become a new one-member cluster and exit; `joined`: join a cluster and keep running;
+#              `held`: only keep the server from starting without data
 #   token_file the file with the join token, if any
 #   arguments  the extra arguments
 : inputs "${aside-} ${data_dir-} ${kept-} ${run-} ${snapshot-} ${state-} ${token_file-} ${unit-}"
+: inputs "${server_founds-} ${server_pods-}"
 
 set -eu
+hold=/etc/systemd/system/$unit.service.d/rrecover-hold.conf
 drop_in=/run/systemd/system/$unit.service.d/rrecover.conf
 # The server writes this file when it resets, and refuses another reset while the file exists.
 flag=${data_dir%/*}/reset-flag
@@ -24,6 +27,21 @@ refuse() {
 forget() {
 	rm -f "$drop_in"
 	systemctl daemon-reload
+}
+
+# Keeps systemd from starting a server that has neither data nor a server to join. This lasts through a reboot.
+hold() {
+	[ -n "$server_founds" ] || return 0
+	mkdir -p "${hold%/*}"
+	printf '%s\n' '# Without data, this server would create a new cluster. To let it join: rrecover play recover-control-plane' \
+		'[Unit]' "AssertPathIsDirectory=$data_dir/member/wal" >"$hold"
+	systemctl daemon-reload
+}
+
+# Stops the server with its static pods.
+stop() {
+	systemctl stop "$unit"
+	stop_server_pods
 }
 
 # Prints the unit's ExecStart command, which may span several lines.
@@ -43,7 +61,8 @@ start() {
 	[ -n "$begun" ] || refuse "systemd has no unit $unit" 'install the server, then try again'
 	mkdir -p "${drop_in%/*}"
 	# The command may hold a token.
-	(umask 077 && printf '%s\n' '[Service]' TimeoutStartSec=600 "$@" ExecStart= "ExecStart=$begun $arguments" >"$drop_in")
+	(umask 077 && printf '%s\n' '[Unit]' AssertPathIsDirectory= '[Service]' "TimeoutStartSec=$seconds" "$@" \
+		ExecStart= "ExecStart=$begun $arguments" >"$drop_in")
 	systemctl daemon-reload
 	systemctl start "$unit"
 }
@@ -79,9 +98,16 @@ record() {
 }
 
 forget
+locate_server "$unit" || :
+# Before it starts etcd, a server with static pods may take five minutes to remove old ones, and then imports their images.
+seconds=600
+[ -z "$server_pods" ] || seconds=1500
+
 case $state in
+held) hold ;;
 reset)
-	systemctl stop "$unit"
+	prepare_server
+	stop
 	stop_orphaned_etcd
 	if [ -n "$aside" ] && [ ! -d "$data_dir/member" ]; then
 		[ ! -e "$data_dir" ] || mv "$data_dir" "$data_dir.empty-$run"
@@ -101,15 +127,21 @@ reset)
 	journalctl --sync 2>/dev/null || :
 	logged=$(journalctl -u "$unit" --since "@$since" --no-pager -o cat | grep -e 'level=' || :)
 	[ -z "$logged" ] || printf '%s\n' "$logged" | grep -q 'membership has been reset' || explain
+	# The server may exit before etcd's pod has stopped.
+	stop_server_pods
 	record
+	rm -f "$hold"
 	;;
 joined)
+	hold
+	prepare_server
 	token=${data_dir%/db/*}/token
 	[ ! -s "$token" ] || arguments="$arguments --token-file=$token"
 	# Stop the server on failure: restarted without these arguments, it would create its own cluster.
-	trap '[ $? = 0 ] || systemctl stop "$unit"; forget' EXIT
+	trap '[ $? = 0 ] || stop || :; forget' EXIT
 	start || explain
 	# systemd immediately reports a server that joins with a token (k0s) as started.
 	[ -z "$token_file" ] || wait_for_vote || explain
+	rm -f "$hold"
 	;;
 esac

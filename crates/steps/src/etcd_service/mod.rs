@@ -19,6 +19,7 @@ use futures_util::future::join;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::etcdctl::{self, LISTENER};
+use rrecover_model::distribution::Distribution;
 use rrecover_model::paths::Deployment;
 use rrecover_model::unsafe_settings::FORCE;
 use serde_json::{Map, json};
@@ -105,6 +106,9 @@ async fn start_or_stop(
     if is_started(args) && !context.check {
         context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
     }
+    if Distribution::of_server(unit).is_some() && !is_started(args) {
+        return stop_server(context, args, unit).await;
+    }
     let unit = || change_unit(context, args, unit);
     if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
         return unit().await;
@@ -143,6 +147,24 @@ async fn start_or_stop(
         .run(context, &did, step)
         .await?;
     Ok(Outcome::changed(did))
+}
+
+/// Stops a server, and then the static pods that it leaves running.
+async fn stop_server(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {
+    let outcome = change_unit(context, args, unit).await?;
+    let stop = if context.check { "" } else { "stop_server_pods" };
+    let running = HostScript::default()
+        .set("unit", unit)
+        .then(&rrecover_probe::server_layout())
+        .then("locate_server \"$unit\"; server_pod_processes $server_pods")
+        .then(stop)
+        .run(context, "stopping the server's static pods", "stop_server_pods")
+        .await?;
+    if running.stdout_text().trim().is_empty() {
+        return Ok(outcome);
+    }
+    let verb = if context.check { "would stop" } else { "stopped" };
+    Ok(Outcome::changed(format!("{verb} {unit} and its static pods")))
 }
 
 async fn change_unit(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {

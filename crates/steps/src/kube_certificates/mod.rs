@@ -22,6 +22,8 @@ use rrecover_clients::signer::Signer;
 use rrecover_model::kube::certificates::{Issuer, day, to_renew};
 use rrecover_model::kube::status::Certificate;
 use rrecover_model::layout::KubeLayout;
+use rrecover_model::layout::parent;
+use rrecover_model::paths::Deployment;
 use rrecover_probe::{CERTIFICATES, read_certificates};
 use rrecover_ssh::Input;
 use serde_json::{Value, json};
@@ -80,6 +82,12 @@ impl Module for KubeCertificates {
         let layout = etcdctl::layout(context, args).await?;
         let of_etcd: Vec<&str> = layout.certificates().collect();
         host.script = host.script.set("more_certificates", &of_etcd.join(" "));
+        let declared = etcdctl::paths(context, args)?;
+        // A server with another data directory has all its certificates there, and etcd's in a subdirectory.
+        if declared.deployment == Some(Deployment::Embedded) && layout.cert_dir != declared.cert_dir
+        {
+            host.script = host.script.set("certs", parent(&layout.cert_dir));
+        }
         let mut found = host.look().await?;
         let mut seen = HashSet::new();
         found.retain(|one| seen.insert((one.path.clone(), one.not_after)));

@@ -4,7 +4,7 @@
 root=/var/lib/rancher/rke2 units=/usr/local/lib/systemd/system
 address=$(sed -n 's,^ETCD_ADVERTISE_CLIENT_URLS=https://\(.*\):2379$,\1,p' /etc/etcd.env)
 first=$(sed -n 's,^ETCD_INITIAL_CLUSTER=[^=]*=https://\([0-9.]*\):.*,\1,p' /etc/etcd.env)
-mkdir -p /etc/rancher/rke2 /etc/etcd /opt/lab $units $root/agent/etc/containerd
+mkdir -p /etc/rancher/rke2 /etc/etcd /opt/lab $units $root/agent/etc/containerd $root/server/manifests
 
 (umask 077 && printf '%s\n' 'token: of-this-lab' "node-ip: $address" >/etc/rancher/rke2/config.yaml)
 [ "$first" = "$address" ] || echo "server: https://$first:9345" >>/etc/rancher/rke2/config.yaml

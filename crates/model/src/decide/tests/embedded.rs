@@ -8,6 +8,7 @@ use crate::decision::Action;
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
 use crate::paths::Deployment;
+use crate::status::Unit;
 
 fn servers() -> Lab {
     three().laid_out(None, Deployment::Embedded)
@@ -27,6 +28,8 @@ cases! {
     all_is_well: servers() => "Ok: nothing = node1,node2,node3";
     what_is_stopped_is_started: servers().stopped("node2").stopped("node3") =>
         "QuorumLostRecoverable: start node2,node3";
+    a_stopped_server_is_started_although_its_pod_answers:
+        servers().etcd("node2", |etcd| etcd.unit = Unit::Inactive) => "Ok: start node2";
     a_survivor_is_reset: servers().each(&["node2", "node3"], |lab, host| lab.dead(host).declared(host)) =>
         "QuorumLostSurvivor: restore on node1 = node1 ?2";
     others_join_it_without_their_data:

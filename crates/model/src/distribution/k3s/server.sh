@@ -3,16 +3,19 @@
 : inputs "${server_unit-}"
 : outputs "${datastore-} ${server_born-} ${server_config-} ${server_kubeconfig-} ${server_kubectl-} ${server_node-}"
 : outputs "${server_ca-} ${server_caches-} ${server_containerd-} ${server_snapshots-} ${server_stored-} ${server_without_api-}"
+: outputs "${server_certs-} ${server_etcd_data-} ${server_founds-} ${server_without_etcd-}"
 
 if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	product=${server_unit%-server}
 	server_config=$(server_setting config "$(server_setting config-file "/etc/rancher/$product/config.yaml")" c)
 	server_config="$server_config $server_config.d/*.y*ml"
 	server_root=$(server_setting data-dir "/var/lib/rancher/$product" d)
+	server_root=${server_root%/}
 	# A wrapper script, or an edit since the start, can make the settings name a database that is not in use.
 	open_files=$(server_open_files)
 	in_use=$(printf '%s\n' "$open_files" | sed -n 's,^[^ ]* \(.*\)/server/db/\(state\.db\|etcd/member/snap/db\)\( (deleted)\)\{0\,1\}$,\1,p' | head -n 1)
 	[ ! -d "$in_use/server/tls" ] || [ "$(readlink -f "$server_root/server/db")" = "$in_use/server/db" ] || server_root=$in_use
+	[ "$server_root" = "/var/lib/rancher/$product" ] || server_certs=$server_root/server/tls server_etcd_data=$server_root/server/db/etcd
 	server_kubeconfig=$(server_setting write-kubeconfig "/etc/rancher/$product/$product.yaml" o)
 	[ -f "$server_kubeconfig" ] || server_kubeconfig=$server_root/server/cred/admin.kubeconfig
 	server_kubectl=$server_root/bin/kubectl
@@ -29,6 +32,7 @@ if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 	server_containerd="$server_root/agent/containerd /run/k3s/containerd"
 	server_has disable-agent || server_node=$server_root/agent/client-kubelet.crt
 	! server_has disable-apiserver || server_without_api=yes
+	server_has server s || server_has url || server_founds=yes
 
 	# shellcheck disable=SC2329 # called by other scripts
 	server_token() {
@@ -53,7 +57,10 @@ if [ "$server_unit" = k3s ] || [ "$server_unit" = rke2-server ]; then
 		datastore="sqlite $1/state.db"
 	elif [ -n "$2" ]; then
 		case $2 in *://*) datastore="external ${2%%://*}" ;; *) datastore=external ;; esac
-	elif [ "$product" != k3s ] || server_has cluster-init || server_has server s || server_has url; then
+	elif server_has disable-etcd; then
+		# Without a server to join, RKE2 then uses SQLite, and k3s exits.
+		if [ "$product$server_founds" = rke2yes ]; then datastore="sqlite $1/state.db"; else server_without_etcd=yes; fi
+	elif [ "$product" != k3s ] || server_has cluster-init || [ -z "$server_founds" ]; then
 		datastore=etcd
 	# A server that has lost etcd's data may no longer have the flag with which it was installed.
 	elif [ -e "$1/state.db" ] || { [ -e "$server_born" ] && [ -z "$(ls -d "$1"/etcd?* "$1/etcd/config" "$server_snapshots" 2>/dev/null)" ]; }; then

@@ -1,5 +1,5 @@
-//! Supports RKE2, which shares the strategy and plays of k3s but runs etcd in a static pod. The inventory is
-//! rke2-ansible's.
+//! Supports RKE2, which shares the strategy and plays of k3s but runs its control plane as static pods. These keep
+//! running when the server's unit stops. The inventory is rke2-ansible's.
 
 use super::conventions::{Server, Shell};
 use super::{Conventions, Deployment};
@@ -27,6 +27,16 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
         errors: super::k3s::ERRORS,
     }),
     env_file: Some("/var/lib/rancher/rke2/server/db/etcd/config"),
-    shell: Shell { backup: Some(include_str!("backup.sh")), ..Shell::NONE },
+    read_by: &[
+        ("/etc/rancher/rke2", "rke2-server"),
+        ("/etc/default/rke2-server", "rke2-server"),
+        ("/etc/sysconfig/rke2-server", "rke2-server"),
+    ],
+    shell: Shell {
+        etcd: Some(include_str!("etcd.sh")),
+        server: Some(include_str!("server.sh")),
+        backup: Some(include_str!("backup.sh")),
+        ..Shell::NONE
+    },
     ..Conventions::DEFAULT
 };
