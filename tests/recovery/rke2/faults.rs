@@ -39,7 +39,7 @@ async fn a_member_whose_pod_crashes_on_its_data_is_replaced(lab: &Rehearsal) {
     let damage = "pkill -STOP -x etcd; cd /var/lib/rancher/rke2/server/db/etcd/member/snap
         dd if=/dev/urandom of=db bs=4096 count=4 conv=notrunc; pkill -KILL -x etcd";
     lab.exec("node3", damage).await.unwrap();
-    is_diagnosed(lab, "invalid database");
+    is_diagnosed(lab, "etcd's log reports a checksum error");
     lab.recover(&[]).exits(0).says("VERIFIED");
     lab.assert_keys("node3").await;
 }
