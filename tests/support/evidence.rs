@@ -28,6 +28,7 @@ impl Evidence {
             // The column is about the real RKE.
             Layout::Rke1 if spec.kubernetes.is_none() => "rke1-stand-in",
             Layout::Rke1 => "rke1",
+            Layout::K3s if spec.rke2 => "rke2",
             Layout::K3s => "k3s",
             Layout::Microshift => "microshift",
             Layout::K0s => "k0s",
