@@ -138,8 +138,6 @@
       destructive: true
       undo: none; the old data is kept, but must not be moved back
 
-- import_playbook: k3s/leave.yml
-
 # 5. The members that stay know each other, and not those that left. Their settings come last: they tell a run that
 #    is resumed whether this is done.
 - name: Forget the removed members

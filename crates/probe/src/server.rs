@@ -89,6 +89,7 @@ mod tests {
             ("-d=$PWD/new", "/dev/null"),
             ("-data-dir $PWD/new", "/dev/null"),
             ("-c $PWD/config", "/dev/null"),
+            ("-c $PWD/json", "/dev/null"),
             ("--data-dir $PWD/old", "new/server/db/state.db"),
             ("-d $PWD/new --cluster-init=False", "/dev/null"),
             ("-d $PWD/new --cluster-init", "new/server/db/state.db"),
@@ -96,6 +97,7 @@ mod tests {
             let script = format!(
                 "for it in old new; do mkdir -p $it/server/db $it/server/tls; : >$it/server/db/state.db; done
                 echo \"data-dir: $PWD/new\" >config; exec 3<{open}
+                printf '{{\\n  \"data-dir\": \"%s\",\\n  \"a\": {{\\n    \"data-dir\": 1\\n  }}\\n}}\\n' $PWD/new >json
                 timeout() {{ printf '%s\\n' MainPID=$$ \"ExecStart={{ argv[]=k3s server {flags} ; }}\"; }}
                 {}locate_server k3s; echo \"$datastore\"",
                 server_layout()

@@ -56,6 +56,9 @@ server_setting() {
 		BEGIN { variable = toupper(name); gsub(/-/, "_", variable); variable = "^[A-Z]+[0-9][A-Z]?_" variable "=" }
 		{ gsub(/["\047\r]/, ""); sub(/^(\357\273\277|Environment=)/, "") }
 		/^#/ { next }
+		# Rancher writes indented JSON.
+		/^[{}]/ { json = /^[{]/ }
+		json && sub(/^  /, "") { sub(/,$/, "") }
 		index($0, name ":") == 1 { take(2, $2) }
 		{
 			for (at = 1; at <= NF; at++) {

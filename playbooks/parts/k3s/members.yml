@@ -138,6 +138,27 @@
         enabled: true
       timeout: "{{ 1500 if cluster.distribution == 'rke2' else 600 }}"
 
+# At each start, they ask the server in their configuration, which may be lost. They may have the only API servers.
+- name: Start the servers without etcd
+  hosts: *without_etcd
+  gather_facts: false
+  become: true
+  vars:
+    rr_same_phase: true
+    near: "{{ cluster.etcd.promised | selectattr('host', 'equalto', cluster.etcd.coordinator) | first }}"
+  tasks:
+    - name: Start the server again
+      embedded_etcd:
+        state: joined
+        data_dir: "{{ cluster.layout[cluster.etcd.coordinator].data_dir }}"
+        server: &supervisor "{{ near.client_url | regex_replace(':[0-9]+$', '') }}:{{ 9345 if etcd_unit | default('k3s') == 'rke2-server' else api_port | default(6443) }}"
+      timeout: 1800
+
+    - name: Start it at boot
+      service:
+        name: "{{ etcd_unit }}"
+        enabled: true
+
 # Their kubelets watch from revisions that the new cluster may not have reached. The recovery does not depend on them.
 - name: Restart the agents after the reset
   hosts: >-
@@ -294,24 +315,10 @@
       embedded_etcd:
         state: joined
         data_dir: "{{ own_data if service.rc == 0 else near_data }}"
-        server: "{{ near.client_url | regex_replace(':[0-9]+$', '') }}:{{ 9345 if etcd_unit | default('k3s') == 'rke2-server' else api_port | default(6443) }}"
+        server: *supervisor
       timeout: 1800
 
     - name: Start it at boot
       service:
         name: "{{ etcd_unit | default('k3s') }}"
         enabled: true
-
-- name: Start the servers without etcd
-  hosts: *without_etcd
-  gather_facts: false
-  become: true
-  vars:
-    rr_phase: Set up etcd members
-  tasks:
-    - name: Start the server again
-      service:
-        name: "{{ etcd_unit }}"
-        state: started
-        enabled: true
-      timeout: 1500

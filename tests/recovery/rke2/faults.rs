@@ -93,5 +93,5 @@ async fn a_server_leaves_while_the_others_are_stopped(lab: &Rehearsal) {
     }
     lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node3"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 2);
-    lab.exec("node3", &format!("{NO_PODS} && ! pgrep -x -r R,S,D pause")).await.unwrap();
+    lab.exec("node3", &format!("{NO_PODS} && pgrep -x -r R,S,D pause")).await.unwrap();
 }

@@ -26,15 +26,17 @@ pub(super) async fn quorum_is_lost_and_recovered() {
         .unwrap();
 }
 
-/// Installs RKE2 on an empty host, and starts `unit` to join node2.
-async fn install(lab: &Rehearsal, host: &str, unit: &str, setting: &str) {
+/// Installs RKE2 on an empty host, and starts `unit` to join `server`. The configuration is JSON, as Rancher writes it.
+async fn install(lab: &Rehearsal, host: &str, unit: &str, server: &str) {
     let [from, to] = ["node1", host].map(|host| format!("rrecover-lab-{}-{host}", lab.name()));
     let copy = format!("docker exec {from} tar -cC / {INSTALLED} | docker exec -i {to} tar -xC /");
     assert!(Command::new("sh").args(["-c", &copy]).status().unwrap().success());
-    let server = &lab.host("node2").unwrap().address;
+    let server = &lab.host(server).unwrap().address;
+    let setting = if host == WITHOUT_ETCD { r#"  "disable-etcd": true,"# } else { "" };
     let start = format!(
         "mkdir -p /etc/rancher/rke2
-        printf '%s\\n' 'token: of-this-lab' 'server: https://{server}:9345' '{setting}' >/etc/rancher/rke2/config.yaml
+        printf '%s\\n' '{{' '{setting}' '  \"token\": \"of-this-lab\",' '  \"server\": \"https://{server}:9345\"' '}}' \\
+            >/etc/rancher/rke2/config.yaml
         systemctl daemon-reload && systemctl enable --now {unit}"
     );
     lab.exec(host, &start).await.unwrap();
@@ -42,8 +44,8 @@ async fn install(lab: &Rehearsal, host: &str, unit: &str, setting: &str) {
 
 async fn a_server_without_etcd_is_no_etcd_host(lab: &mut Rehearsal) {
     tokio::join!(
-        install(lab, AGENT, "rke2-agent", ""),
-        install(lab, WITHOUT_ETCD, "rke2-server", "disable-etcd: true")
+        install(lab, AGENT, "rke2-agent", "node2"),
+        install(lab, WITHOUT_ETCD, "rke2-server", "node1")
     );
     lab.groups(&[&ALL[..], &[WITHOUT_ETCD]].concat(), &[]);
     std::fs::write(lab.inventory_path().join("more.ini"), format!("[rke2_agents]\n{AGENT}\n"))

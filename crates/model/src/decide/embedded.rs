@@ -9,6 +9,7 @@ use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::KubeDecision;
+use crate::words::listed;
 
 /// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if etcd is not embedded.
 pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
@@ -71,7 +72,15 @@ pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
         ));
     }
     let renew = due.iter().map(|node| node.label()).collect();
-    draft.etcd.embedded = Some(EmbeddedEtcd { renew, ..unchanged(view) });
+    let mut embedded = EmbeddedEtcd { renew, ..unchanged(view) };
+    // Such a server starts only if the one in its configuration answers.
+    if !embedded.without_etcd.is_empty() && !view.nodes.iter().all(EtcdNode::reached) {
+        let hosts = listed(&std::mem::take(&mut embedded.without_etcd), "and");
+        draft.warn(format!(
+            "an etcd host does not answer: check `server` on {hosts}, then restart the server there"
+        ));
+    }
+    draft.etcd.embedded = Some(embedded);
     draft.kube = Some(KubeDecision::default());
     draft
 }
