@@ -12,12 +12,12 @@
 
     # The old pod of etcd answers until the restarted server has replaced it. This waits for the start that is under way.
     - name: Wait until the servers are ready
-      command: systemctl start {{ etcd_unit }}
+      command: timeout 400 systemctl start {{ etcd_unit }}
       delegate_to: "{{ item }}"
       loop: "{{ cluster.etcd.embedded.renew }}"
       register: ready
       until: ready is success
-      retries: 2
+      retries: 1
       changed_when: false
       timeout: 600
       when:

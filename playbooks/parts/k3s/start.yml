@@ -37,7 +37,7 @@
 
     # Its pod of etcd may have been running all along, so quorum does not show that the server is ready.
     - name: Wait until the server is ready
-      command: systemctl start {{ cluster.layout[inventory_hostname].unit | quote }}
+      command: timeout 400 systemctl start {{ cluster.layout[inventory_hostname].unit | quote }}
       changed_when: false
       ignore_errors: true
       timeout: 600

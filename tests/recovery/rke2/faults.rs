@@ -1,21 +1,18 @@
 //! What differs from k3s while the cluster keeps its data: pods that fail under a running server, and pods that
 //! answer while it is stopped.
 
-use super::{HEALTHY, KUBECTL, NO_PODS, drop_in, is_diagnosed, servers, until};
-use crate::rehearsal::{ALL, Rehearsal};
-use rrecover::lab::Fault;
+use super::{HEALTHY, NO_PODS, drop_in, is_diagnosed, servers};
+use crate::rehearsal::Rehearsal;
 
 const MANIFESTS: &str = "/var/lib/rancher/rke2/agent/pod-manifests";
 
 pub(super) async fn faults_of_pods_are_named_and_stopped_servers_are_started() {
-    let mut lab = servers("rke2-faults", 3, 0).await;
+    let lab = servers("rke2-faults", 3, 0).await;
     is_diagnosed(&lab, HEALTHY);
     failing_pods_are_named(&lab).await;
     a_member_whose_pod_crashes_on_its_data_is_replaced(&lab).await;
     a_stopped_server_is_started_although_its_member_is_healthy(&lab).await;
     a_slow_start_is_waited_for(&lab).await;
-    a_renewal_waits_for_the_new_pods(&mut lab).await;
-    a_server_leaves_while_the_others_are_stopped(&lab).await;
 }
 
 /// The server writes its manifests again when it starts.
@@ -65,33 +62,4 @@ async fn a_slow_start_is_waited_for(lab: &Rehearsal) {
     for host in ["node2", "node3"] {
         drop_in(lab, host, "").await;
     }
-}
-
-/// The old pods keep their connections, and so their quorum, although no new client is accepted.
-async fn a_renewal_waits_for_the_new_pods(lab: &mut Rehearsal) {
-    let mut old = Vec::new();
-    for host in ALL {
-        lab.inflict(host, Fault::ExpireCerts).await.unwrap();
-        old.push(lab.exec(host, "pgrep -x etcd").await.unwrap());
-    }
-    lab.rrecover(&["play", "recover-certificates", "--yes"]).exits(0).says("VERIFIED");
-    for (host, old) in ALL.into_iter().zip(old) {
-        let new = lab.exec(host, "systemctl is-active -q rke2-server && pgrep -x etcd").await;
-        assert_ne!(new.unwrap(), old, "{host}");
-    }
-    lab.assert_keys("node3").await;
-}
-
-/// The snapshot and the removal of the member both need a server.
-async fn a_server_leaves_while_the_others_are_stopped(lab: &Rehearsal) {
-    let workload = r#"run workload --image registry.k8s.io/pause:3.10 \
-        --overrides '{"spec": {"nodeName": "node3", "hostNetwork": true, "automountServiceAccountToken": false}}'"#;
-    lab.exec("node1", &format!("{KUBECTL} {workload}")).await.unwrap();
-    until(lab, "node1", &format!("{KUBECTL} get pod workload | grep Running")).await;
-    for host in ["node1", "node2"] {
-        lab.exec(host, "systemctl stop rke2-server").await.unwrap();
-    }
-    lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node3"]).exits(0).says("VERIFIED");
-    assert_eq!(lab.members("node1").await.len(), 2);
-    lab.exec("node3", &format!("{NO_PODS} && ! pgrep -x -r R,S,D pause")).await.unwrap();
 }

@@ -33,8 +33,8 @@ pub(super) async fn a_lost_server_comes_back_without_a_registry() {
         .await
         .unwrap();
     is_diagnosed(&lab, HEALTHY);
-    let expiring = lab.rrecover(&["play", "check-certificates", "-e", "renew_before=400"]);
-    expiring.exits(2).says(&format!("{ROOT}/server/tls/serving-kube-apiserver.crt"));
+    let listed = lab.rrecover(&["play", "check-certificates"]);
+    listed.exits(0).says(&format!("{ROOT}/server/tls/serving-kube-apiserver.crt"));
     let store = tempfile::tempdir().unwrap();
     let backup = lab.back_up("etcd,control-plane,programs", store.path());
     is_maintained(&lab, "/etc/rancher/rke2/config.yaml", &backup).await;

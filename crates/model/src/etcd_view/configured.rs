@@ -53,13 +53,17 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
             }
         }
     }
-    // A server passes the member list to etcd only once, so its configuration lacks it after a restart.
+    // A server passes the member list to etcd only once, so its configuration lacks it after a restart. RKE2 keeps
+    // it, but as it was when that member joined.
     let is_server = |etcd: &EtcdHost| match etcd.deployment {
         Some(Deployment::Embedded) => etcd.has_data(),
         other => other == Some(Deployment::Server),
     };
     let has_servers = status.hosts.values().flat_map(|host| &host.etcd).any(is_server);
-    if is_stacked(status) || (members.is_empty() && has_servers) {
+    let is_embedded = |etcd: &EtcdHost| etcd.deployment == Some(Deployment::Embedded);
+    let may_be_short =
+        members.is_empty() || status.hosts.values().flat_map(|host| &host.etcd).any(is_embedded);
+    if is_stacked(status) || (may_be_short && has_servers) {
         members.extend(joined_later(wanted, status, &members));
     }
     members

@@ -8,7 +8,7 @@ use crate::decision::Action;
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
 use crate::paths::Deployment;
-use crate::status::Unit;
+use crate::status::{EtcdHost, Unit};
 
 fn servers() -> Lab {
     three().laid_out(None, Deployment::Embedded)
@@ -44,6 +44,18 @@ cases! {
         "QuorumLostSurvivor: restore retire node2 on node1 +node2 = node1,node2 ?2";
     silence_of_controllers_is_no_proof: controllers().dead("node2").dead("node3") =>
         "Unknown: refuse I-02";
+}
+
+#[test]
+fn servers_that_joined_after_the_configured_members_are_members() {
+    let lab = servers().each(&["node1", "node2", "node3"], |lab, host| {
+        let known = usize::from(host == "node1");
+        let forget =
+            |etcd: &mut EtcdHost| etcd.config.as_mut().unwrap().initial_cluster.truncate(known);
+        lab.stopped(host).etcd(host, forget)
+    });
+    let decision = decide(&lab.wanted(), &lab.status()).unwrap();
+    assert_eq!(decision.etcd.quorum.voters, 3);
 }
 
 #[test]
