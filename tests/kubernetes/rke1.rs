@@ -71,7 +71,7 @@ async fn it_is_maintained(rke: &Rke) {
     rke.run("play repair-peer-urls --yes").exits(0);
     assert_eq!(etcdctl("member list").await, members);
 
-    let fill = "number=0; while head -c 1000000 /dev/zero | docker exec -i etcd etcdctl put /fill/$((number += 1)); do :; done";
+    let fill = "for key in $(seq 99); do head -c 1000000 /dev/zero | docker exec -i etcd etcdctl put /fill/$key || break; done";
     rke.cluster.on("node1", fill).await;
     rke.run("play maintain-etcd --yes").exits(2).says("`services.etcd.extra_args`");
     etcdctl("del --prefix /fill/").await;
@@ -163,8 +163,6 @@ async fn it_goes_back_to_a_backup(rke: &mut Rke) {
     let (_, run) = ran.said.split_once("to undo this run: rrecover undo ").unwrap();
     rke.run(&format!("undo --yes {}", run.split_whitespace().next().unwrap())).exits(0);
     rke.assert_data("node1");
-    rke.up(&[1, 2], &[1, 2], &[4]).await;
-
     rke.run("play remove-etcd --yes -e node=node2")
         .exits(0)
         .says("take `etcd` out of the `role` of node2");
@@ -181,7 +179,6 @@ async fn everything_is_lost(rke: &mut Rke) {
     rke.with_key("play bootstrap-from-backup --yes -e backup=latest").exits(0).says("VERIFIED");
     rke.assert_data("node1");
     rke.up(&[1], &[1], &[4]).await;
-    rke.up(&[1, 2], &[1, 2], &[4]).await;
 }
 
 impl Rke {
