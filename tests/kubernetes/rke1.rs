@@ -35,10 +35,11 @@ async fn a_cluster_follows_the_guide() {
     rke.kubectl(&format!("apply -f - <<'END'\n{WORKLOAD}END"));
     rke.write("built");
     Box::pin(it_is_diagnosed_and_backed_up(&rke)).await;
-    Box::pin(it_is_maintained(&rke)).await;
     Box::pin(one_etcd_host_is_lost(&mut rke)).await;
     Box::pin(quorum_is_lost(&mut rke)).await;
     Box::pin(the_certificates_expire(&mut rke)).await;
+    // No member is added after this: it would replay the short log, which overfills its database.
+    Box::pin(it_is_maintained(&rke)).await;
     Box::pin(a_node_is_removed(&mut rke)).await;
     Box::pin(it_goes_back_to_a_backup(&mut rke)).await;
     Box::pin(everything_is_lost(&mut rke)).await;
@@ -60,23 +61,6 @@ async fn it_is_diagnosed_and_backed_up(rke: &Rke) {
     rke.with_key("backup fetch --into opened").exits(0);
     rke.run("play restore-files --yes -e backup=opened --limit node2").exits(0);
     assert_eq!(rke.cluster.on("node2", &format!("cat {file}")).await, before);
-}
-
-async fn it_is_maintained(rke: &Rke) {
-    let etcdctl = async |arguments: &str| rke.cluster.etcdctl("node1", arguments).await.unwrap();
-    let members = etcdctl("member list").await;
-    let id =
-        members.lines().find(|it| it.contains("etcd-node3")).unwrap().split(',').next().unwrap();
-    etcdctl(&format!("member update {id} --peer-urls https://localhost:2380")).await;
-    rke.run("play repair-peer-urls --yes").exits(0);
-    assert_eq!(etcdctl("member list").await, members);
-
-    let fill = "for key in $(seq 99); do head -c 1000000 /dev/zero | docker exec -i etcd etcdctl put /fill/$key || break; done";
-    rke.cluster.on("node1", fill).await;
-    rke.run("play maintain-etcd --yes").exits(2).says("`services.etcd.extra_args`");
-    etcdctl("del --prefix /fill/").await;
-    rke.run("play maintain-etcd --yes").exits(0);
-    assert_eq!(etcdctl("alarm list").await, "");
 }
 
 async fn one_etcd_host_is_lost(rke: &mut Rke) {
@@ -142,6 +126,23 @@ async fn the_certificates_expire(rke: &mut Rke) {
     rke.assert_data("node2");
     rke.up(&[1, 2, 3], &[1, 2], &[3, 4]).await;
     rke.run("play recover-certificates --yes").exits(0).says("no changes needed");
+}
+
+async fn it_is_maintained(rke: &Rke) {
+    let etcdctl = async |arguments: &str| rke.cluster.etcdctl("node1", arguments).await.unwrap();
+    let members = etcdctl("member list").await;
+    let id =
+        members.lines().find(|it| it.contains("etcd-node3")).unwrap().split(',').next().unwrap();
+    etcdctl(&format!("member update {id} --peer-urls https://localhost:2380")).await;
+    rke.run("play repair-peer-urls --yes").exits(0);
+    assert_eq!(etcdctl("member list").await, members);
+
+    let fill = "for key in $(seq 99); do head -c 1000000 /dev/zero | docker exec -i etcd etcdctl put /fill/$key || break; done";
+    rke.cluster.on("node1", fill).await;
+    rke.run("play maintain-etcd --yes").exits(2).says("`services.etcd.extra_args`");
+    etcdctl("del --prefix /fill/").await;
+    rke.run("play maintain-etcd --yes").exits(0);
+    assert_eq!(etcdctl("alarm list").await, "");
 }
 
 async fn a_node_is_removed(rke: &mut Rke) {
