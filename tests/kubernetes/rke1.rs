@@ -40,8 +40,8 @@ async fn a_cluster_follows_the_guide() {
     Box::pin(the_certificates_expire(&mut rke)).await;
     // No member is added after this: it would replay the short log, which overfills its database.
     Box::pin(it_is_maintained(&rke)).await;
-    Box::pin(a_node_is_removed(&mut rke)).await;
-    Box::pin(it_goes_back_to_a_backup(&mut rke)).await;
+    a_node_is_removed(&mut rke);
+    it_goes_back_to_a_backup(&mut rke);
     Box::pin(everything_is_lost(&mut rke)).await;
 }
 
@@ -55,6 +55,7 @@ async fn it_is_diagnosed_and_backed_up(rke: &Rke) {
         rke.with_key(command).exits(1).says("the sandbox API server does not run on RKE");
     }
     rke.run("play scale --yes").exits(3).says("then run `rke up`");
+    rke.run("play update-etcd --yes").exits(2).says("update it with its installer");
 
     let file = format!("{SSL}/kube-scheduler.pem");
     let before = rke.cluster.on("node2", &format!("cat {file} && rm {file}")).await;
@@ -67,8 +68,8 @@ async fn one_etcd_host_is_lost(rke: &mut Rke) {
     rke.cluster.replace("node1").await.unwrap();
     rke.run("diagnose").exits(0).says("the etcd data on node1 is lost");
     rke.run("play recover-control-plane --yes").exits(0).says("take node1 out of `cluster.yml`");
-    rke.up(&[2, 3], &[2], &[3, 4]).await;
-    rke.up(&[2, 3, 1], &[2, 1], &[3, 4]).await;
+    rke.up(&[2, 3], &[2], &[3, 4]);
+    rke.up(&[2, 3, 1], &[2, 1], &[3, 4]);
 }
 
 async fn quorum_is_lost(rke: &mut Rke) {
@@ -79,10 +80,10 @@ async fn quorum_is_lost(rke: &mut Rke) {
     assert!(kill_at(&rke.cluster, &recover, "restore-the-snapshot"));
     rke.cluster.typed("resume").exits(0).says("one at a time");
     rke.assert_data("node1");
-    rke.up(&[1], &[1], &[4]).await;
+    rke.up(&[1], &[1], &[4]);
     rke.cluster.replace("node2").await.unwrap();
-    rke.up(&[1, 2], &[1, 2], &[4]).await;
-    rke.up(&[1, 2, 3], &[1, 2], &[3, 4]).await;
+    rke.up(&[1, 2], &[1, 2], &[4]);
+    rke.up(&[1, 2, 3], &[1, 2], &[3, 4]);
 }
 
 /// They expire on every host, in the state file and in the administrator's kubeconfig, as after ten years.
@@ -92,9 +93,13 @@ async fn the_certificates_expire(rke: &mut Rke) {
     let state: Value = serde_json::from_str(&texts[0]).unwrap();
     let bundle = state["currentState"]["certificatesBundle"].as_object().unwrap();
     let writing = |name: &str, text: &str| format!("cat >{SSL}/{name}.pem <<'END'\n{text}END\n");
-    // No host has the administrator's certificate.
-    for (name, key) in [("kube-admin", "certificatePEM"), ("kube-admin-key", "keyPEM")] {
-        rke.cluster.on("node1", &writing(name, bundle["kube-admin"][key].as_str().unwrap())).await;
+    let pair = |name: &str, certificate: &str| {
+        let key = bundle[name]["keyPEM"].as_str().unwrap();
+        writing(name, certificate) + &writing(&format!("{name}-key"), key)
+    };
+    // No host has the administrator's certificate, and RKE leaves outdated copies of other members' keys on a host.
+    for (name, entry) in bundle {
+        rke.cluster.on("node1", &pair(name, entry["certificatePEM"].as_str().unwrap())).await;
     }
     rke.cluster.inflict("node1", Fault::ExpireCerts).await.unwrap();
     let mut elsewhere = Vec::new();
@@ -102,7 +107,7 @@ async fn the_certificates_expire(rke: &mut Rke) {
         let old = entry["certificatePEM"].as_str().unwrap();
         let new = rke.cluster.on("node1", &format!("cat {SSL}/{name}.pem")).await.trim().to_owned()
             + "\n";
-        elsewhere.push(format!("[ ! -e {SSL}/{name}.pem ] || {}", writing(name, &new)));
+        elsewhere.push(format!("if [ -e {SSL}/{name}-key.pem ]; then\n{}fi\n", pair(name, &new)));
         for text in &mut texts {
             *text = text
                 .replace(&Value::from(old).to_string(), &Value::from(&*new).to_string())
@@ -124,7 +129,7 @@ async fn the_certificates_expire(rke: &mut Rke) {
     assert!(kill_at(&rke.cluster, &["recover-certificates"], "reissue-them"));
     rke.cluster.typed("resume").exits(0).says("VERIFIED");
     rke.assert_data("node2");
-    rke.up(&[1, 2, 3], &[1, 2], &[3, 4]).await;
+    rke.up(&[1, 2, 3], &[1, 2], &[3, 4]);
     rke.run("play recover-certificates --yes").exits(0).says("no changes needed");
 }
 
@@ -145,18 +150,18 @@ async fn it_is_maintained(rke: &Rke) {
     assert_eq!(etcdctl("alarm list").await, "");
 }
 
-async fn a_node_is_removed(rke: &mut Rke) {
+fn a_node_is_removed(rke: &mut Rke) {
     rke.run("play remove-node --yes -e node=node4")
         .exits(1)
         .says("take node4 out of `cluster.yml`");
     rke.run("play remove-node --yes -e node=node3")
         .exits(0)
         .says("take node3 out of `cluster.yml`");
-    rke.up(&[1, 2], &[1, 2], &[4]).await;
+    rke.up(&[1, 2], &[1, 2], &[4]);
     assert_eq!(rke.kubectl("get nodes -o name"), "node/node1\nnode/node2\nnode/node4\n");
 }
 
-async fn it_goes_back_to_a_backup(rke: &mut Rke) {
+fn it_goes_back_to_a_backup(rke: &mut Rke) {
     rke.run("backup create").exits(0);
     rke.write("after-the-backup");
     let ran = rke.with_key("play restore-cluster-state --yes -e backup=latest").exits(0);
@@ -167,7 +172,7 @@ async fn it_goes_back_to_a_backup(rke: &mut Rke) {
     rke.run("play remove-etcd --yes -e node=node2")
         .exits(0)
         .says("take `etcd` out of the `role` of node2");
-    rke.up(&[1], &[1, 2], &[4]).await;
+    rke.up(&[1], &[1, 2], &[4]);
 }
 
 async fn everything_is_lost(rke: &mut Rke) {
@@ -179,7 +184,7 @@ async fn everything_is_lost(rke: &mut Rke) {
     assert!(!advice.said.contains("rke up"), "it would build an empty cluster");
     rke.with_key("play bootstrap-from-backup --yes -e backup=latest").exits(0).says("VERIFIED");
     rke.assert_data("node1");
-    rke.up(&[1], &[1], &[4]).await;
+    rke.up(&[1], &[1], &[4]);
 }
 
 impl Rke {
@@ -229,7 +234,7 @@ impl Rke {
     /// Gives these hosts, by number, their roles in `cluster.yml`, and runs `rke up`. Afterwards the cluster has to have
     /// these members, its data, and nodes that start pods.
     #[expect(clippy::print_stdout, reason = "the log shows where the time goes")]
-    async fn up(&mut self, etcd: &[u8], control_planes: &[u8], workers: &[u8]) {
+    fn up(&mut self, etcd: &[u8], control_planes: &[u8], workers: &[u8]) {
         let [etcd, kube_control_plane, kube_node] = [etcd, control_planes, workers]
             .map(|numbers| numbers.iter().map(|it| format!("node{it}")).collect::<Vec<_>>());
         let groups = Groups { etcd, kube_control_plane, kube_node, ..Groups::default() };
