@@ -47,7 +47,9 @@ PRIORITY = {"other": ["nice", "-n10"], "lint": IDLE, "simulation": IDLE}
 # with many logins would therefore starve the labs next to them.
 ALONE = ("scale", "playbook_differential", "transport")
 # The tests with the most hosts or pods, or with emulated hosts.
-LARGEST = ("kubespray::", "stories::applications_", "stories::kubespray_has_hosts_", "selinux::")
+LARGEST = ("kubespray::", "stories::applications_", "stories::kubespray_has_hosts_", "selinux::", "rke1::a_cluster_")
+# Recoveries whose hosts run a kubelet and static pods.
+WITH_PODS = ("rke2::",)
 # The tiers, each of which includes those before it.
 TEST, CI, SLOW = "test", "ci", "test-all"
 # The variations of a scenario that the seed has left out. These tests have no rows.
@@ -153,7 +155,8 @@ def jobs_of(binary: str, path: str) -> Iterator[Job]:
     if binary in LABS:
         for name in listed:
             title = f"{binary} {name}"
-            lane = "largest" if name.startswith(LARGEST) else "small" if "::small::" in name else LABS[binary]
+            lane = "kubernetes" if name.startswith(WITH_PODS) else LABS[binary]
+            lane = "largest" if name.startswith(LARGEST) else "small" if "::small::" in name else lane
             yield Job(title, tier(name), lane, ["env", f"RRECOVER_LANE={lane}", *command], {title: name}, listed)
         return
     lane = "alone" if binary in ALONE else "other"
