@@ -62,7 +62,7 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
             "if they have expired, run `rrecover play recover-certificates`",
         ),
         Goal::Tidy => (
-            "rrecover does not read the Kubernetes API of RKE",
+            "the Kubernetes API of RKE is not read",
             "run `docker restart kubelet` on each node: it then stops pods that are unknown to the API server",
         ),
     })
