@@ -55,7 +55,9 @@ async fn it_is_diagnosed_and_backed_up(rke: &Rke) {
         rke.with_key(command).exits(1).says("the sandbox API server does not run on RKE");
     }
     rke.run("play scale --yes").exits(3).says("then run `rke up`");
-    rke.run("play update-etcd --yes").exits(2).says("update it with its installer");
+    rke.run("play update-etcd --yes -e etcd_programs=new")
+        .exits(2)
+        .says("update it with its installer");
 
     let file = format!("{SSL}/kube-scheduler.pem");
     let before = rke.cluster.on("node2", &format!("cat {file} && rm {file}")).await;

@@ -42,7 +42,9 @@ pub(super) async fn a_lost_server_comes_back_without_a_registry() {
     let restore = ["play", "restore-cluster-state", "--yes", "-e", &snapshot_in(&backup)];
     lab.rrecover(&restore).exits(0).says("VERIFIED");
     lab.rrecover(&["undo", "--yes"]).exits(3).says("k3s and RKE2 run etcd themselves");
-    lab.rrecover(&["play", "update-etcd", "--yes"]).exits(2).says("update it with its installer");
+    lab.rrecover(&["play", "update-etcd", "--yes", "-eetcd_programs=new"])
+        .exits(2)
+        .says("update it with its installer");
     lab.exec("node1", &format!("{KUBECTL} get secret kept")).await.unwrap();
 
     // Only the test's own client comes from the old host.
