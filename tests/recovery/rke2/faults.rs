@@ -1,7 +1,7 @@
 //! What differs from k3s while the cluster keeps its data: pods that fail under a running server, and pods that
 //! answer while it is stopped.
 
-use super::{HEALTHY, NO_PODS, drop_in, is_diagnosed, servers};
+use super::{HEALTHY, NO_PODS, drop_in, is_diagnosed, servers, until};
 use crate::rehearsal::Rehearsal;
 
 const MANIFESTS: &str = "/var/lib/rancher/rke2/agent/pod-manifests";
@@ -36,6 +36,9 @@ async fn a_member_whose_pod_crashes_on_its_data_is_replaced(lab: &Rehearsal) {
     let damage = "pkill -STOP -x etcd; cd /var/lib/rancher/rke2/server/db/etcd/member/snap
         dd if=/dev/urandom of=db bs=4096 count=4 conv=notrunc; pkill -KILL -x etcd";
     lab.exec("node3", damage).await.unwrap();
+    // A container that has just restarted has logged no error yet, and a probe at that moment makes the run refuse.
+    let backs_off = "grep -q 'back-off 1m20s restarting failed container=etcd' /var/lib/rancher/rke2/agent/logs/kubelet.log";
+    until(lab, "node3", backs_off).await;
     is_diagnosed(lab, "etcd's log reports a checksum error");
     lab.recover(&[]).exits(0).says("VERIFIED");
     lab.assert_keys("node3").await;
