@@ -2,6 +2,7 @@
 //!
 //! An unreachable host is a value here, not an error. These types hold raw facts; `decide` draws the conclusions.
 
+use super::kube::certificates::FAR_OFF;
 use super::kube::facts::NodeFacts;
 use super::kube::status::{Certificate, KubeHost};
 use super::layout::{Layout, Origin};
@@ -60,6 +61,16 @@ impl ClusterStatus {
     pub fn cluster_uid(&self) -> Option<String> {
         let mut kubes = self.hosts.values().filter_map(HostStatus::kube);
         kubes.find_map(|kube| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone())
+    }
+
+    /// Whether `host` has a certificate that is not valid yet, or a clock that is far off. TLS calls both expired.
+    #[doc(hidden)] // internal
+    pub fn is_early_or_off(&self, host: &HostStatus) -> bool {
+        let offset = host.clock_offset_ms.unwrap_or(0) / 1000;
+        let now = self.observed_at.parse().map_or(i64::MAX, jiff::Timestamp::as_second);
+        let of_node = host.kube().map(|it| &it.certificates);
+        let mut all = host.etcd.iter().map(|it| &it.certificates).chain(of_node).flatten();
+        offset.abs() > FAR_OFF || all.any(|it| it.is_early(now.saturating_add(offset)))
     }
 
     /// The layouts of the etcd hosts and control planes that were probed, of new hosts, and on request of all nodes.

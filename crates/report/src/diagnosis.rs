@@ -49,7 +49,7 @@ pub(super) fn members(diagnosis: &Diagnosis, status: &ClusterStatus) -> (String,
         shown.extend(finding);
         // A host without etcd has a line among those of Kubernetes.
         if seen.kube.is_none() || finding.is_some() {
-            rows.push(row(host, Some(seen), finding));
+            rows.push(row(status, host, Some(seen), finding));
         }
         remarks.push_str(&reasons(host, finding));
         if let Some(offset) = seen.clock_offset_ms.filter(|offset| offset.abs() >= WORTH_SAYING_MS)
@@ -59,7 +59,7 @@ pub(super) fn members(diagnosis: &Diagnosis, status: &ClusterStatus) -> (String,
     }
     for finding in diagnosis.findings.iter().filter(|finding| !shown.contains(finding)) {
         let place = place(finding);
-        rows.push(row(&place, None, Some(finding)));
+        rows.push(row(status, &place, None, Some(finding)));
         remarks.push_str(&reasons(&place, Some(finding)));
     }
     (table(&telling(only_mixed_versions(rows))), remarks)
@@ -120,7 +120,12 @@ fn header() -> Vec<String> {
         .to_vec()
 }
 
-fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<String> {
+fn row(
+    status: &ClusterStatus,
+    host: &str,
+    seen: Option<&HostStatus>,
+    finding: Option<&Finding>,
+) -> Vec<String> {
     let unknown = || "-".to_owned();
     let etcd = seen.and_then(|seen| seen.etcd.as_ref());
     let slow = seen.is_some_and(|seen| !seen.unanswered.is_empty());
@@ -139,6 +144,9 @@ fn row(host: &str, seen: Option<&HostStatus>, finding: Option<&Finding>) -> Vec<
         finding.map_or_else(unknown, |finding| match finding.verdict {
             MemberVerdict::ServingWithoutSsh if slow => member(MemberVerdict::Healthy).to_owned(),
             MemberVerdict::Denied if slow => member(MemberVerdict::Unknown).to_owned(),
+            MemberVerdict::CertExpired if seen.is_some_and(|it| status.is_early_or_off(it)) => {
+                "certificate not valid".to_owned()
+            }
             MemberVerdict::StorageLost
                 if etcd
                     .and_then(|it| it.salvage.as_ref())

@@ -2,18 +2,8 @@
 
 use super::{EtcdNode, EtcdView, may_salvage};
 use crate::decision::MemberVerdict;
-use crate::kube::certificates::FAR_OFF;
 
 impl EtcdView<'_> {
-    /// Whether the host has a certificate that is not valid yet, or a clock that is far off. TLS calls both expired.
-    fn is_early_or_off(&self, node: &EtcdNode<'_>) -> bool {
-        let offset = node.status.and_then(|it| it.clock_offset_ms).unwrap_or(0) / 1000;
-        let now = self.status.observed_at.parse().map_or(i64::MAX, jiff::Timestamp::as_second);
-        let of_node = node.status.and_then(|it| it.kube()).map(|it| &it.certificates);
-        let mut all = node.etcd().map(|it| &it.certificates).into_iter().chain(of_node).flatten();
-        offset.abs() > FAR_OFF || all.any(|it| it.is_early(now.saturating_add(offset)))
-    }
-
     /// Returns the template for one node's problem; `WHO` and `ARE` are placeholders for the names and the verb.
     pub(crate) fn trouble(&self, node: &EtcdNode<'_>) -> &'static str {
         let member = node.member.is_some() || !self.membership_seen;
@@ -39,7 +29,9 @@ impl EtcdView<'_> {
                 "the database on WHO has reached its quota (alarm NOSPACE), so etcd takes no writes"
             }
             MemberVerdict::NoSpace => "the disk of WHO is full",
-            MemberVerdict::CertExpired if self.is_early_or_off(node) => {
+            MemberVerdict::CertExpired
+                if node.status.is_some_and(|it| self.status.is_early_or_off(it)) =>
+            {
                 "a certificate that is not valid by its clock disconnects WHO"
             }
             MemberVerdict::CertExpired => "an expired certificate disconnects WHO",

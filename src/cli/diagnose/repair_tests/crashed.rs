@@ -5,7 +5,7 @@ use super::{API, NOTHING, Scene, failing, healthy};
 use rrecover_model::assess;
 use rrecover_model::chain::{Conclusion, conclude, is_stuck};
 use rrecover_model::decide;
-use rrecover_model::decision::{Action, WantedCluster};
+use rrecover_model::decision::{Action, MemberVerdict, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
 use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
@@ -243,6 +243,19 @@ fn a_certificate_from_the_future_is_issued_again_unless_it_is_a_ca() {
     assert_eq!(decide(&wanted, &scene.status).unwrap().action, Action::Renew);
     assert!(is_stuck(&scene.wanted, &scene.status));
     assert_says(&issued_tomorrow("/pki/ca.crt"), &["next: wait until"]);
+}
+
+#[test]
+fn a_member_with_a_certificate_from_the_future_is_not_shown_as_expired() {
+    let shown = |end| {
+        let Scene { wanted, status } = issued_tomorrow(end);
+        let mut diagnosis = assess(&wanted, &status);
+        diagnosis.findings[0].verdict = MemberVerdict::CertExpired;
+        rrecover_report::diagnosis(&diagnosis, &status, rrecover_report::Style::Plain)
+    };
+    assert!(shown("none").contains("certificate expired"));
+    let early = shown("/apiserver-etcd-client.crt");
+    assert!(early.contains("certificate not valid") && !early.contains("expired"), "{early}");
 }
 
 #[test]
