@@ -1,7 +1,7 @@
 //! Tests the causes and repairs of what a crash leaves behind: torn state, a lost runtime, kills and wrong clocks.
 
 use super::super::sweep_tests::recorded_on;
-use super::{API, NOTHING, Scene, failing, healthy};
+use super::{API, NOTHING, Scene, failing, healthy, with_lines};
 use rrecover_model::assess;
 use rrecover_model::chain::{Conclusion, conclude, is_stuck};
 use rrecover_model::decide;
@@ -10,7 +10,7 @@ use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
 use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
 use rrecover_model::kube::saved::HostArchive;
-use rrecover_model::status::Unit;
+use rrecover_model::status::{LogSign, Unit};
 
 const PODS: [&str; 4] = ["etcd", API, "kube-controller-manager", "kube-scheduler"];
 const DAY: i64 = 86_400;
@@ -295,6 +295,24 @@ fn a_certificate_that_has_expired_only_by_this_machines_clock_is_no_cause() {
     let Conclusion { causes, next, .. } = concluded(&scene);
     assert!(causes.iter().all(|it| !it.summary.contains("expired")), "{causes:?}");
     assert!(next.iter().any(|it| it.contains("[clock-differs]")), "{next:?}");
+}
+
+#[test]
+fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
+    let edited = with_lines("etcd", "    - --quota-backend-bytes=4294967296");
+    let offered = |error: &str, signs: &[LogSign]| {
+        let mut scene = Scene::of("etcd with an unknown flag")
+            .with_manifest("etcd.yaml", &edited)
+            .with_mirror(&healthy("etcd"))
+            .with_backup()
+            .exiting("etcd", error);
+        let etcd = scene.status.hosts["node1"].etcd.as_mut().unwrap();
+        (etcd.crash, etcd.log_signs) = (Some(error.into()), signs.into());
+        scene.offered().is_some()
+    };
+    assert!(offered("a new error", &[]));
+    assert!(!offered("walpb: crc mismatch", &[LogSign::DiskBroken]));
+    assert!(offered("invalid value for -quota-backend-bytes", &[LogSign::DiskBroken]));
 }
 
 #[test]
