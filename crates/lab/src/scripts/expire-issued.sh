@@ -43,7 +43,7 @@ else
 		*-proxy-client-key.pem) ca=kube-apiserver-requestheader-ca ;;
 		*) ca=kube-ca ;;
 		esac
-		expire "${key%-key.pem}.pem" "$key" $ca.pem $ca-key.pem
+		expire "${key%-key.pem}.pem" "$key" "$ca.pem" "$ca-key.pem"
 	done
 	docker ps --quiet --filter 'name=^(etcd|kube)' | xargs docker restart --time 1
 fi
