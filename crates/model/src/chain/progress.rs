@@ -41,9 +41,10 @@ fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
 pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
     let (chain, hosts) = (Chain::of(&cluster, &etcd), Host::all(&cluster, &etcd));
-    let is_stopped = |broken: &Broken| {
+    let stays_down = |broken: &Broken| {
         let etcd = broken.host.as_ref().and_then(|host| status.hosts.get(host)?.etcd.as_ref());
-        broken.link.is_etcd() && etcd.is_some_and(|etcd| etcd.unit == Unit::Inactive)
+        broken.link.is_etcd()
+            && etcd.is_some_and(|etcd| etcd.unit == Unit::Inactive || etcd.damaged().is_some())
     };
     let cannot_pull = |broken: &Broken| {
         let node = broken.host.as_ref().and_then(|host| hosts.get(host)?.node());
@@ -60,7 +61,7 @@ pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
         | Link::Clock
         | Link::Disks
         | Link::Certificates => false,
-        _ => was_repaired(wanted, broken) && broken.fault.file.is_none() && !is_stopped(broken),
+        _ => was_repaired(wanted, broken) && broken.fault.file.is_none() && !stays_down(broken),
     };
     let is_due = |broken: &Broken| {
         was_repaired(wanted, broken)

@@ -3,14 +3,14 @@
 use super::super::sweep_tests::recorded_on;
 use super::{API, NOTHING, Scene, failing, healthy, with_lines};
 use rrecover_model::assess;
-use rrecover_model::chain::{Conclusion, conclude, is_stuck};
+use rrecover_model::chain::{Conclusion, conclude, is_settling, is_stuck};
 use rrecover_model::decide;
 use rrecover_model::decision::{Action, MemberVerdict, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
 use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
 use rrecover_model::kube::saved::HostArchive;
-use rrecover_model::status::{LogSign, Unit};
+use rrecover_model::status::{LogSign, Salvage, Unit};
 
 const PODS: [&str; 4] = ["etcd", API, "kube-controller-manager", "kube-scheduler"];
 const DAY: i64 = 86_400;
@@ -313,6 +313,16 @@ fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
     assert!(offered("a new error", &[]));
     assert!(!offered("walpb: crc mismatch", &[LogSign::DiskBroken]));
     assert!(offered("invalid value for -quota-backend-bytes", &[LogSign::DiskBroken]));
+}
+
+#[test]
+fn a_repair_is_not_waited_for_once_etcd_fails_on_damaged_data() {
+    let Scene { mut wanted, mut status } = Scene::of("etcd with an unknown flag");
+    wanted.repaired.extend(Scene::of("etcd with an unknown flag").offered());
+    assert!(is_settling(&wanted, &status));
+    let salvage = Salvage { damage: vec!["a page is lost".into()], ..Salvage::default() };
+    status.hosts["node1"].etcd.as_mut().unwrap().salvage = Some(salvage.into());
+    assert!(!is_settling(&wanted, &status));
 }
 
 #[test]
