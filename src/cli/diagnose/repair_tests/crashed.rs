@@ -299,8 +299,8 @@ fn a_certificate_that_has_expired_only_by_this_machines_clock_is_no_cause() {
 
 #[test]
 fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
-    let edited = with_lines("etcd", "    - --quota-backend-bytes=4294967296");
-    let offered = |error: &str, signs: &[LogSign]| {
+    let offered = |flag: &str, error: &str, signs: &[LogSign]| {
+        let edited = with_lines("etcd", &format!("    - {flag}"));
         let mut scene = Scene::of("etcd with an unknown flag")
             .with_manifest("etcd.yaml", &edited)
             .with_mirror(&healthy("etcd"))
@@ -310,9 +310,11 @@ fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
         (etcd.crash, etcd.log_signs) = (Some(error.into()), signs.into());
         scene.offered().is_some()
     };
-    assert!(offered("a new error", &[]));
-    assert!(!offered("walpb: crc mismatch", &[LogSign::DiskBroken]));
-    assert!(offered("invalid value for -quota-backend-bytes", &[LogSign::DiskBroken]));
+    let (quota, damage) = ("--quota-backend-bytes=4294967296", &[LogSign::DiskBroken]);
+    assert!(offered(quota, "a new error", &[]));
+    assert!(!offered(quota, "walpb: crc mismatch", damage));
+    assert!(offered(quota, "invalid value for -quota-backend-bytes", damage));
+    assert!(offered("--wal-dir=/var/lib/etcd/other", "wal: snapshot not found", damage));
 }
 
 #[test]

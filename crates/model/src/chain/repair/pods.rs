@@ -198,7 +198,7 @@ fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> 
         return None;
     } else if flags.keys().any(is_named) {
         flags.retain(|flag, _| is_named(flag));
-    } else if flags.is_empty() || flags.len() > MOST_UNNAMED || has_damaged_data(node, pod) {
+    } else if flags.is_empty() || flags.len() > MOST_UNNAMED || has_damaged_data(node, pod, own) {
         return None;
     }
     let said = flags.iter().map(|(flag, value)| match value {
@@ -219,17 +219,22 @@ fn edit_reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRep
     let is_due = last.spec.settings() != own.spec.as_ref()?.settings()
         && rejected_flag(&error).is_none()
         && !node.host.was_changed(&own.path)
-        && ((last.spec.image() == own.image && !has_damaged_data(node, pod))
+        && ((last.spec.image() == own.image && !has_damaged_data(node, pod, own))
             || (last.is_latest() && lacks_image(&node.kube.facts, pod.name())));
     manifests::as_it_last_ran(node, pod, &own.path).filter(|_| is_due)
 }
 
 /// Whether the pod is etcd's, and the data that it last ran on is damaged. That explains its failure without any edit.
-fn has_damaged_data(node: &Node<'_>, pod: Pod) -> bool {
+/// An edit that moves the database or the log only looks like damage.
+fn has_damaged_data(node: &Node<'_>, pod: Pod, own: &PodManifest) -> bool {
     let Some((_, member)) = node.host.etcd.filter(|_| pod == Pod::Etcd) else { return false };
-    let is_in_use = |last| member.etcd().is_some_and(|it| it.data.path == last);
+    let directories = |it: &PodManifest| {
+        ["ETCD_DATA_DIR", "ETCD_WAL_DIR"].map(|name| it.etcd_paths().get(name).cloned())
+    };
     matches!(member.verdict, MemberVerdict::StorageLost | MemberVerdict::Corrupt)
-        && node.host.last_data_dir().is_none_or(is_in_use)
+        && node
+            .last_ran(pod)
+            .is_none_or(|last| directories(&last.spec.summary()) == directories(own))
 }
 
 impl ClusterStatus {
