@@ -1,8 +1,9 @@
 # shellcheck shell=sh
 # Asks this host's API server for its readiness and the cluster's objects, and writes nothing. Runs after api_client.sh.
-# `system_path`, `nodes_path` and `component_paths` are API paths.
+# `system_path`, `nodes_path` and `component_paths` are API paths. The API server reaches `etcd_urls` with the files
+# `etcd_ca`, `etcd_certificate` and `etcd_key`.
 : inputs "${answer-} ${component_paths-} ${config-} ${found-} ${health-} ${kubeconfig-} ${nodes_path-} ${old_client-}"
-: inputs "${patience-} ${server-} ${server_unit-} ${system_path-}"
+: inputs "${patience-} ${server-} ${server_unit-} ${system_path-} ${etcd_urls-} ${etcd_ca-} ${etcd_certificate-} ${etcd_key-}"
 
 csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
 pending_csrs() {
@@ -19,7 +20,7 @@ refused() {
 	[ -f "$config/super-admin.conf" ] && [ "$kubeconfig" != "$config/super-admin.conf" ] || return
 	section super_admin
 	other=$(ask --kubeconfig "$config/super-admin.conf" get configmap kubeadm-config --namespace kube-system -o name)
-	printf '%s\n' "$?" "$other" | lines
+	show "$?" "$other"
 }
 
 # shellcheck disable=SC2016 # the template's own variables
@@ -41,14 +42,38 @@ dry_run() {
 		written=$(admit pods '"kind":"Pod","spec":{"containers":[{"name":"probe","image":"probe"}]}')
 		case $written in *'failed calling webhook'*) ;; *) echo '|0' && return ;; esac
 	fi
-	printf '%s\n' 1 "$written" | lines
+	show 1 "$written"
 	section webhooks
 	ask get validatingwebhookconfigurations,mutatingwebhookconfigurations -o go-template="$webhook_template" | lines
 }
 
-# Excludes `etcd-readiness`: it repeats the `etcd` check, and without quorum each takes two seconds.
+# Succeeds if one of the API server's members says that it has no leader, and each of the others says so too, or is down.
+etcd_has_no_leader() {
+	leaderless=
+	for url in $etcd_urls; do
+		metrics=$(curl -q -gfs -m 1 --cacert "$etcd_ca" --cert "$etcd_certificate" --key "$etcd_key" --url "$url/metrics")
+		case $?:$metrics in
+		0:*'etcd_server_has_leader 0'*) leaderless=yes ;;
+		7:*) ;;
+		*) return 1 ;;
+		esac
+	done
+	[ -n "$leaderless" ]
+}
+
+# Without quorum, the check `etcd` takes two seconds or repeats an outdated result, and reads hang. So if the checks and
+# a read are not done at once, etcd itself is asked. `etcd-readiness` only repeats that check.
 readiness() {
 	set -- "/$health?verbose&exclude=etcd-readiness"
+	checks=$(request 0.25 "$1 $system_path" -w '<end>')
+	case $?:$checks in
+	0:*'[+]'*) printf '%s\n' "${checks%%<end>*}" && return ;;
+	28:*'[-]etcd'*) printf '%s\n' "${checks%%<end>*}" && return ;;
+	28:*)
+		etcd_has_no_leader && checks=$(request 1 "$1&exclude=etcd") &&
+			case $checks in *'[+]'*) printf '%s\n' "$checks" '[-]etcd has no leader' && return ;; esac
+		;;
+	esac
 	checks=$(request $((patience - 1)) "$1")
 	case $?:$checks in
 	28:*) return 1 ;;
@@ -85,7 +110,7 @@ api_facts() {
 	case $server_unit$kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	section api
 	ready=$(readiness)
-	printf '%s\n' "$?" "$ready" | lines
+	show "$?" "$ready"
 	# Skips further requests if the API server did not answer or has no etcd: each of them would hang.
 	case $ready in
 	*'[-]etcd'*) ;;

@@ -52,7 +52,6 @@ pub(super) async fn attempt(
 }
 
 fn clients(layout: &KubeLayout) -> Vec<Client> {
-    let file = |pod: &PodManifest, flag: &str| pod.on_host(pod.flags.get(flag)?);
     let mut all = Vec::new();
     let mut add = |function, name, file, more| all.push(Client { function, name, file, more });
     if layout.has_joined {
@@ -67,14 +66,25 @@ fn clients(layout: &KubeLayout) -> Vec<Client> {
     }
     let Some(server) = layout.pod("kube-apiserver") else { return all };
     add("of_operator", OPERATOR, layout.admin_conf(), Vec::new());
-    let tls = ["etcd-cafile", "etcd-certfile", "etcd-keyfile"].map(|flag| file(server, flag));
-    let urls = server.flags.get("etcd-servers").filter(|_| tls.iter().all(Option::is_some));
-    for url in urls.into_iter().flat_map(|urls| urls.split(',')) {
-        let more =
-            [proxies(server), url.to_owned()].into_iter().chain(tls.iter().flatten().cloned());
+    let (urls, tls) = etcd_of(layout).unwrap_or_default();
+    for url in urls {
+        let more = [proxies(server), url.to_owned()].into_iter().chain(tls.clone());
         add("to_etcd", "kube-apiserver", server.path.clone(), more.collect());
     }
     all
+}
+
+/// Returns the path on the host of the file that a pod's flag names.
+fn file(pod: &PodManifest, flag: &str) -> Option<String> {
+    pod.on_host(pod.flags.get(flag)?)
+}
+
+/// Returns the URLs of the API server's etcd members, and the paths of its CA, certificate and key for them.
+pub(super) fn etcd_of(layout: &KubeLayout) -> Option<(Vec<&str>, [String; 3])> {
+    let server = layout.pod("kube-apiserver")?;
+    let [ca, certificate, key] =
+        ["etcd-cafile", "etcd-certfile", "etcd-keyfile"].map(|flag| file(server, flag));
+    Some((server.flags.get("etcd-servers")?.split(',').collect(), [ca?, certificate?, key?]))
 }
 
 /// Returns a pod's proxy settings as `NAME=VALUE …`. They come from its manifest, because the pod may have exited.

@@ -6,9 +6,9 @@
 # Every component may list services. This list is empty and comes from the cache, so it does not wait for etcd.
 services='/api/v1/namespaces/default/services?resourceVersion=0&labelSelector=rrecover-probe'
 
-# fetch URL OPTION...
+# fetch URL OPTION...: call it in a subshell.
 fetch() {
-	curl -q -fsS -o /dev/null --connect-timeout "$patience" -m $((patience * 2)) -w ' connected after %{time_connect}' "$@" 2>&1
+	exec curl -q -fsS -o /dev/null --connect-timeout "$patience" -m $((patience * 2)) -w ' connected after %{time_connect}' "$@" 2>&1
 }
 
 # pem KEY: prints what the kubeconfig embeds or names under this key. Call it in a subshell.
@@ -21,7 +21,7 @@ pem() {
 		esac
 		key=$word
 	done
-	[ -z "${named-}" ] || { cd "${file%/*}" && cat -- "$named"; }
+	[ -z "${named-}" ] || { cd "${file%/*}" && exec cat -- "$named"; }
 } 2>/dev/null
 
 # curl starts faster than kubectl, and workers may have only that. It can stand in for a plain kubeconfig.
@@ -70,6 +70,7 @@ to_api() {
 	*' server: '*' server: '* | *exec[\"\':\ ]* | *auth-provider* | *tokenFile*)
 		report failed 'its kubeconfig has several clusters, a plugin or a token file' && return
 		;;
+	*' server: '*) url=${text#*' server: '} ;;
 	*server*) url=$(sed -n 's/.*[ "]server"\{0,1\}: //p' "$file") ;;
 	esac
 	url=${url%%[[:space:],]*} && url=${url#[\"\']} && url=${url%[\"\'/]}

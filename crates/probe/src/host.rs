@@ -91,6 +91,7 @@ pub(super) async fn look(
         Err(error) => return Err(error),
     };
     let script = [
+        "identifies=yes\n",
         &script::prelude(limits),
         &layout.script(declared, &target.name),
         &variables(&[

@@ -8,8 +8,13 @@
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
 : inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
+: inputs "${active_state-}"
 
-file() { [ ! -f "$1" ] || { cat -- "$1" && echo; } 2>/dev/null | lines; }
+# Prints a small file. A final newline gives an empty last line.
+file() {
+	[ -f "$1" ] || return 0
+	{ while IFS= read -r line; do printf '|%s\n' "$line"; done <"$1" && printf '|%s\n' "$line"; } 2>/dev/null
+}
 
 # Prints a process's age in seconds. The arguments are its stat fields; start time is in 1/100 s since boot.
 age() {
@@ -46,11 +51,12 @@ fi
 
 section unit
 state=$(service_state)
-printf '%s\n' "$state" | lines
-pid=$(printf '%s\n' "$state" | sed -n 's/^MainPID=//p')
+show "$state"
+pid=
+case $state in *MainPID=*) pid=${state#*MainPID=} && pid=${pid%%[!0-9]*} ;; esac
 # The start time is the 20th field after the process name, which is in parentheses and may contain anything.
-# shellcheck disable=SC2046 # fields
-[ "${pid:-0}" -gt 0 ] && age $(sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null)
+# shellcheck disable=SC2086 # fields
+[ "${pid:-0}" -gt 0 ] && read -r line 2>/dev/null <"/proc/$pid/stat" && age ${line##*) }
 
 section crash
 etcd_exit "$state"
@@ -72,9 +78,10 @@ kubeadm | container) ;;
 esac
 ! has_etcd || timeout 2 etcd --version 2>/dev/null | sed -n 's/^etcd Version: */|etcd /p'
 server_etcd_version | sed 's/^/|etcd /'
-timeout 2 etcdctl version 2>/dev/null | sed -n 's/^etcdctl version: */|etcdctl /p'
-timeout 2 etcdutl version 2>/dev/null | sed -n 's/^etcdutl version: */|etcdutl /p'
-command -v etcdutl | sed 's/^/|at /'
+for tool in etcdctl etcdutl; do
+	! command -v $tool >/dev/null || timeout 2 $tool version 2>/dev/null | sed -n "s/^$tool version: */|$tool /p"
+done
+! command -v etcdutl >/dev/null || { printf '|at ' && command -v etcdutl; }
 
 # Prints the configuration, then any WAL directory in the pod's or process's arguments. The last value wins.
 wal_settings() {
@@ -89,7 +96,7 @@ wal_settings() {
 
 section data
 db=$data/member/snap/db
-wal=$(wal_settings 2>/dev/null | tr -d "\"'\r" | sed -n 's/^[[:space:]]*ETCD_WAL_DIR[[:space:]]*=[[:space:]]*//p' | tail -n 1)
+wal=$(wal_settings 2>/dev/null | awk '{ gsub(/["\047\r]/, "") } sub(/^[ \t]*ETCD_WAL_DIR[ \t]*=[ \t]*/, "") { last = $0 } END { print last }')
 [ -z "$wal" ] || printf '|wal_dir %s\n' "$wal"
 directory=$data
 if [ -L "$data" ]; then
@@ -100,16 +107,16 @@ if [ -d "$data" ]; then
 	echo '|directory'
 	reason=$(ls -A "$data" 2>&1 >/dev/null) || printf '|unreadable %s\n' "$reason" | head -n 1
 	for found in "$data"/member/snap/* "$data"/member/wal/*; do
-		[ -e "$found" ] && echo '|member'
-	done | head -n 1
+		[ -e "$found" ] && echo '|member' && break
+	done
 	if [ -e "$db" ]; then
 		stat -c '|db %s' "$db"
 		reason=$(dd if="$db" of=/dev/null bs=4096 count=4 2>&1) ||
 			printf '|unreadable %s\n' "$reason" | head -n 1
 	fi
 	for found in "${wal:-$data/member/wal}"/*.wal; do
-		[ -s "$found" ] && echo '|wal'
-	done | head -n 1
+		[ -s "$found" ] && echo '|wal' && break
+	done
 	# A container may mount the WAL directory at another path, so a WAL that is not found on the host is not lost.
 	if [ -n "$wal" ] && [ ! -d "$wal" ] && [ -n "$pod$image" ] && [ -z "$wal_dir" ]; then echo '|wal'; fi
 elif [ -e "$data" ] || [ -L "$data" ]; then
@@ -117,7 +124,7 @@ elif [ -e "$data" ] || [ -L "$data" ]; then
 fi
 near=$data
 while [ ! -e "$near" ]; do near=$(dirname "$near"); done
-df -Pk "$near" 2>/dev/null | tail -n 1 | sed 's/^/|df /'
+df -Pk "$near" 2>/dev/null | sed -n '$s/^/|df /p'
 real=$(cd "$near" 2>/dev/null && pwd -P)
 [ "$near" = "$data" ] && printf '|real %s\n' "$real"
 while read -r _ _ _ _ point options rest; do
@@ -188,7 +195,7 @@ if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
 section restored
 records=/var/lib/rrecover/restored
 # shellcheck disable=SC2012 # their names are tokens: no blanks, no line breaks
-record=$(ls -t "$records" 2>/dev/null | head -n 1)
+record=$([ ! -d "$records" ] || ls -t "$records" | head -n 1)
 last=3
 for kept in /var/lib/rrecover/"${record##*-rr-}"/etcd-snapshot*.db; do
 	[ ! -s "$kept" ] || last=4
@@ -253,7 +260,7 @@ if [ "${deployment:-host}$pod$profile" = host ]; then
 	# shellcheck disable=SC2046 # paths without spaces
 	[ -n "$image" ] || [ -z "$binary" ] || uses needs $(settings 2>/dev/null | grep '^ETCD_[A-Z_]*_FILE=' | paths)
 	inspect_files
-	[ "$(property ActiveState)" = active ] || listeners
+	[ "$active_state" = active ] || listeners
 	# Whether etcd served clients on this host before its present data was created.
 	born=$(stat -c %W "$data/member" 2>/dev/null)
 	if [ "${born:-0}" -gt 0 ] && timeout 1 journalctl -q -u "$unit" -U "@$born" -n 1 -o cat \

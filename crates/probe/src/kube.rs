@@ -91,7 +91,13 @@ async fn inspect(
 ) -> Result<KubeHost, LookError> {
     let versions = || VERSIONS.lock().unwrap_or_else(PoisonError::into_inner);
     let data = layout.etcd_pod.as_ref().and_then(|pod| pod.spec.as_ref()?.data_dir());
+    let (etcd_urls, [etcd_ca, etcd_certificate, etcd_key]) =
+        super::edges::etcd_of(&layout).unwrap_or_default();
     let inputs = variables(&[
+        ("etcd_urls", etcd_urls.join(" ")),
+        ("etcd_ca", etcd_ca),
+        ("etcd_certificate", etcd_certificate),
+        ("etcd_key", etcd_key),
         ("etcd_certs", etcd.cert_dir.clone()),
         ("data", data.unwrap_or_else(|| etcd.data_dir.clone())),
         ("patience", (limits.host.as_secs() / 2).max(2).to_string()),

@@ -36,14 +36,14 @@ version_of() {
 	[ -z "$version" ] || versions="$versions $file=$version"
 }
 
-# Prints a process's age in seconds. Its start time is in 1/100 s since boot, and comes after the process name, which
+# Sets `age` to a process's age in seconds. Its start time is in 1/100 s since boot, and comes after the process name, which
 # may contain anything.
 age() {
 	read -r line 2>/dev/null <"$1/stat" || return
 	# shellcheck disable=SC2086 # fields
 	set -- ${line##*) }
 	shift 19
-	echo $((${uptime%%.*} - $1 / 100))
+	age=$((${uptime%%.*} - $1 / 100))
 }
 section processes
 read -r uptime _ </proc/uptime
@@ -58,7 +58,7 @@ for process in /proc/[0-9]*; do
 	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
 		[ "$name" != kube-controller ] || ! grep -qas kube-controllers "$process/cmdline" || continue
-		age=$(age "$process") || continue
+		age "$process" || continue
 		printf '|%s %s\n' "$name" $((now - age))
 		[ "$age" -lt 120 ] || settled="$settled$name "
 		# With kubeadm's settings, a startup probe fails for up to five minutes before the process is killed.
@@ -82,7 +82,7 @@ for pod in kube-apiserver kube-controller-manager kube-scheduler etcd nginx-prox
 	number=${last##*/}
 	printf '|%s %s\n' "$pod" "${number%.log}"
 	case $number:$steady in 0.log:* | *" ${pod%-manager} "*) ;; *) restarting=yes ;; esac
-	tail -n 15 "$last" 2>/dev/null | cut -c 1-400 | sed 's/^/|-/'
+	tail -n 15 "$last" 2>/dev/null | awk '{ print "|-" substr($0, 1, 400) }'
 	[ "$pod" != kube-apiserver ] || api_log=$last
 done
 
@@ -196,6 +196,6 @@ local_facts() {
 	[ -z "$endpoint_name" ] || addresses_of "$endpoint_name" | sed 's/^/|resolves /'
 }
 
-# An API server without etcd answers only after two seconds, so it is asked meanwhile.
+# An API server may take seconds to answer, so it is asked meanwhile.
 api_facts | { local_facts </dev/null; cat; }
 section end

@@ -42,9 +42,10 @@ END
 
 for process in /proc/[0-9]*; do
 	read -r name 2>/dev/null <"$process/comm" || continue
+	# shellcheck disable=SC3013 # every shell has -ef
 	case $name:$mains in
 	# An API server in another network namespace belongs to another cluster.
-	kube-apiserver:*) [ "$(readlink "$process/ns/net")" = "$(readlink /proc/self/ns/net)" ] || continue ;;
+	kube-apiserver:*) [ "$process/ns/net" -ef /proc/self/ns/net ] || continue ;;
 	*" $process "*) ;;
 	*) continue ;;
 	esac

@@ -26,6 +26,32 @@ pub async fn configuration(
     declared: &EtcdPaths,
     limits: &ProbeLimits,
 ) -> Result<Configuration, LookError> {
+    let of_pods = Box::new(declared.into());
+    let kubernetes = kube_layout(connection, run_as.clone(), &of_pods, limits);
+    let of_units = unit_facts(connection, run_as.clone(), declared, limits);
+    let may_be_pod =
+        declared.unit == "etcd" && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
+    let (mut facts, kubernetes) = if may_be_pod && declared.deployment.is_some() {
+        tokio::try_join!(of_units, kubernetes)?
+    } else {
+        let facts = of_units.await?;
+        let configuration = Configuration::find(&facts, declared);
+        if configuration.is_member() || !may_be_pod {
+            return Ok(configuration);
+        }
+        (facts, kubernetes.await?)
+    };
+    facts.kubernetes = Some(kubernetes);
+    Ok(Configuration::find(&facts, declared))
+}
+
+/// Reads the units that may run etcd, and the files that they refer to.
+async fn unit_facts(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+    limits: &ProbeLimits,
+) -> Result<Facts, LookError> {
     let mut files = IndexSet::new();
     let mut round_trips = 0;
     // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
@@ -45,20 +71,12 @@ pub async fn configuration(
         let start = script::prelude(limits) + &variables(&inputs) + PREAMBLE;
         let text = start + &server + include_str!("layout.sh");
         let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
-        let mut facts = facts(&Sections::parse(&answer)?);
-        let configuration = Configuration::find(&facts, declared);
-        let mut needed = files_needed(&configuration);
+        let facts = facts(&Sections::parse(&answer)?);
+        let mut needed = files_needed(&Configuration::find(&facts, declared));
         needed.retain(|path| *path != declared.env_file && !files.contains(path));
         round_trips += 1;
         if needed.is_empty() || round_trips == MOST_ROUND_TRIPS {
-            let may_be_pod = declared.unit == "etcd"
-                && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
-            if configuration.is_member() || !may_be_pod {
-                return Ok(configuration);
-            }
-            facts.kubernetes =
-                Some(kube_layout(connection, run_as, &Box::new(declared.into()), limits).await?);
-            return Ok(Configuration::find(&facts, declared));
+            return Ok(facts);
         }
         files.extend(needed);
     }

@@ -6,12 +6,12 @@
 : inputs "${binary-} ${command_seconds-} ${config-} ${inspected-} ${kubelet_config-} ${kubelet_config_dir-} ${kubelet_flags-}"
 : inputs "${kubelet_kubeconfig-} ${kubelet_needs-} ${kubelet_root-} ${of_pods-} ${patch_dir-} ${pod_log_dir-} ${pod_path-}"
 : inputs "${runtime-} ${runtime_config-} ${runtime_root-} ${runtime_socket-} ${runtime_state-} ${settled-}"
-: inputs "${binaries-} ${helpers-} ${kubelet_cert_dir-} ${restarting-}"
+: inputs "${binaries-} ${helpers-} ${kubelet_cert_dir-} ${restarting-} ${active_state-} ${main_pid-} ${restarts-}"
 
-# service UNIT: prints the unit's state and files, and its log if it has failed. Sets `properties`, and `failing` if so.
+# service UNIT: prints the unit's state and files, and its log if it has failed. Sets `failing` if so.
 service() {
 	unit_files "$1"
-	case $(property ActiveState):$(property NRestarts) in
+	case $active_state:$restarts in
 	active:0 | active: | inactive:*) ;;
 	*)
 		unit_log "$1"
@@ -31,7 +31,7 @@ unknown_flags() {
 }
 
 kubelet_log() {
-	command timeout "$command_seconds" journalctl _SYSTEMD_UNIT=kubelet.service "_PID=$(property MainPID)" "$@" -n 600 --no-pager -o cat 2>/dev/null
+	command timeout "$command_seconds" journalctl _SYSTEMD_UNIT=kubelet.service "_PID=$main_pid" "$@" -n 600 --no-pager -o cat 2>/dev/null
 }
 
 # shellcheck disable=SC2046,SC2086 # lists of paths without spaces
@@ -92,13 +92,13 @@ runtime_service() {
 		printf '|helper %s\n' "$path"
 		case $path in /*) inspected="$inspected $path" binaries="$binaries$path " ;; esac
 	done
-	[ "$(property ActiveState)" = active ] || return 0
+	[ "$active_state" = active ] || return 0
 	missing_images "$errors"
 	if [ -z "$runtime_socket" ] || ! command -v crictl >/dev/null; then
 		echo '|unasked yes'
 	elif ! answer=$(command timeout "$command_seconds" crictl --runtime-endpoint "unix://$runtime_socket" version 2>&1); then
 		# containerd keeps running without its CRI plugin, and only its own log says why.
-		own=$(command timeout "$command_seconds" journalctl "_PID=$(property MainPID)" -b --no-pager -o cat 2>/dev/null |
+		own=$(command timeout "$command_seconds" journalctl "_PID=$main_pid" -b --no-pager -o cat 2>/dev/null |
 			head -n 500 | grep -aim 1 'failed to load plugin.*cri')
 		printf '|cri %s\n' "$(printf '%s\n' "${own:-${answer:-no answer in time}}" | tail -n 1)"
 		failing=yes
@@ -114,7 +114,7 @@ running_container() {
 			read -r pid <"$found"
 			[ -d "/proc/$pid" ] || continue
 			section "running $1"
-			lines 2>/dev/null <"${found%/*}/config.json"
+			sed 's/^/|/' 2>/dev/null <"${found%/*}/config.json"
 		done
 	done
 }
@@ -151,8 +151,10 @@ static_pods() {
 		[ -z "$pod_path" ] || [ -e "$pod_path/$pod.yaml" ] || [ ! -e "$config/scheduler.conf" ] || moved_manifests "$pod"
 		case $settled in *" ${pod%-manager} "*) continue ;; esac
 		[ ! -f "$pod_path/$pod.yaml" ] || failing=yes
+		set -- "$pod_log_dir"/kube-system_"$pod"-*/"$pod"/*.log
+		[ $# -gt 1 ] || [ -e "$1" ] || continue
 		# shellcheck disable=SC2012 # the kubelet's names contain no spaces or newlines
-		ls -t "$pod_log_dir"/kube-system_"$pod"-*/"$pod"/*.log 2>/dev/null | head -n 2 | while read -r found; do
+		ls -t "$@" 2>/dev/null | head -n 2 | while read -r found; do
 			section "container $pod"
 			container_log "$found"
 		done
@@ -161,7 +163,8 @@ static_pods() {
 
 # node_facts RUNTIME: RUNTIME is the unit of the first installed container runtime, or empty.
 node_facts() {
-	host_facts "$(age /proc/1)"
+	age /proc/1 || age=
+	host_facts "$age"
 	for path in "$kubelet_root" "$runtime_root" "$pod_log_dir"; do
 		[ ! -d "$path" ] || [ -w "$path" ] || printf '|read_only %s\n' "$path"
 	done

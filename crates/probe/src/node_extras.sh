@@ -46,7 +46,9 @@ find -L /etc/calico/certs /etc/cilium/certs -type f 2>/dev/null | sed 's/^/file	
 find /etc/systemd/system -maxdepth 1 -type f \( -name '*.timer' -o -name '*.service' \) | unpackaged |
 	while IFS= read -r path; do
 		unit=${path##*/}
-		systemctl is-enabled "$unit" 2>/dev/null | grep -qx enabled || continue
+		case $unit in etcd*.service | kubelet.service) continue ;; esac
+		[ "$(systemctl is-enabled "$unit" 2>/dev/null)" = enabled ] || continue
+		case $unit in *.service) say other "$path" && continue ;; esac
 		service=$(unit_property "$unit" Unit)
 		commands=$(unit_property "${service:-$unit}" ExecStart)
 		program=$(printf '%s\n' "$commands" | sed -n '1s/^{ path=\([^ ]*\).*/\1/p')

@@ -10,7 +10,7 @@
 : inputs "${runtime_binary-} ${runtime_files-} ${kubeadm_files-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
-found() { path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
+found() { command -v "$1" >/dev/null && path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
 files() { find -L "$@" -type f 2>/dev/null; }
 
 docker=${docker:-no}
@@ -124,14 +124,13 @@ done
 for one in conntrack ip iptables mount nsenter; do
 	! found "$one" || say tool "$one"
 done
+loaded=" $(awk '{ printf "%s ", $1 }' /proc/modules)"
 for one in overlay br_netfilter nf_conntrack ip_vs ip_vs_rr ip_vs_wrr ip_vs_sh; do
-	grep -q "^$one " /proc/modules && say module "$one"
+	case $loaded in *" $one "*) say module "$one" ;; esac
 done
-for one in net/ipv4/ip_forward net/ipv6/conf/all/forwarding net/bridge/bridge-nf-call-iptables \
+(cd /proc/sys && grep -s '' net/ipv4/ip_forward net/ipv6/conf/all/forwarding net/bridge/bridge-nf-call-iptables \
 	net/bridge/bridge-nf-call-ip6tables vm/overcommit_memory kernel/panic kernel/panic_on_oops \
-	net/ipv4/ip_local_reserved_ports vm/panic_on_oom kernel/keys/root_maxkeys kernel/keys/root_maxbytes; do
-	[ ! -r "/proc/sys/$one" ] || say sysctl "$one=$(cat "/proc/sys/$one")"
-done
+	net/ipv4/ip_local_reserved_ports vm/panic_on_oom kernel/keys/root_maxkeys kernel/keys/root_maxbytes) | sed 's/:/=/; s/^/sysctl	/'
 [ "$(wc -l </proc/swaps)" -gt 1 ] || say swap off
 say address "$(argument node-ip)"
 say name "$(argument hostname-override)"

@@ -20,10 +20,10 @@ request() (
 	shift 2
 	set -f
 	for path in $paths; do set -- "$@" "https://${tls_server_name:-kubernetes}:$api_port$path"; done
-	echo "$api_key" | {
-		echo "$api_certificate" | {
-			echo "$api_ca" | curl -q -s -m "$seconds" --connect-to "::$api_host:$api_port" \
-				--cacert /dev/stdin --cert /dev/fd/6 --key /dev/fd/5 "$@"
-		} 6<&0
-	} 5<&0
+	echo "$api_key" | curl -q -s -m "$seconds" --connect-to "::$api_host:$api_port" \
+		--key /dev/stdin --cert /dev/fd/6 --cacert /dev/fd/5 "$@" 5<<-CA 6<<-END
+			$api_ca
+		CA
+			$api_certificate
+		END
 ) 2>/dev/null

@@ -1,13 +1,26 @@
 # shellcheck shell=sh
-# Defines the helpers that every probe script starts with. Input: command_seconds, the timeout of one command.
-: inputs "${command_seconds-}"
+# Defines the helpers that every probe script starts with. Inputs: command_seconds, the timeout of one command, and
+# `identifies`, if the host's time and user are wanted. Most of a probe's time goes into starting processes, so the
+# scripts avoid subshells and text tools where the shell can do the work.
+: inputs "${command_seconds-} ${identifies-}"
 
 # Starts a section on a new line, because the preceding file or log may lack a final newline.
 section() {
 	current=$1
 	printf '\n== %s\n' "$1"
 }
-lines() { sed 's/^/|/'; }
+# Prints its input as lines of a section. It replaces the shell, so it must be part of a pipeline.
+lines() { exec sed 's/^/|/'; }
+newline='
+'
+# show TEXT...: the same for short texts.
+show() {
+	for rest; do
+		while printf '|%s\n' "${rest%%"$newline"*}"; do
+			case $rest in *"$newline"*) rest=${rest#*"$newline"} ;; *) break ;; esac
+		done
+	done
+}
 
 # Overrides the limit of every later `timeout SECONDS COMMAND`, which assumes an idle host. A command that still times
 # out is reported, because its missing output would otherwise be read as "not installed".
@@ -22,7 +35,7 @@ timeout() {
 }
 
 section begin
-date '+|%s %N'
+[ -z "${identifies-}" ] || date '+|%s %N'
 section user
-printf '|' && id -u
+[ -z "${identifies-}" ] || { printf '|' && id -u; }
 section layout

@@ -2,7 +2,7 @@
 # Prints the state of a server that `locate_server` has found, and writes nothing. Requires node.sh.
 : inputs "${command_seconds-} ${datastore-} ${failing-} ${server_born-} ${server_ca-} ${server_config-}"
 : inputs "${server_caches-} ${server_containerd-} ${server_root-} ${server_stored-} ${server_unit-}"
-: inputs "${pod_log_dir-} ${server_kubelet_log-} ${server_pods-} ${server_without_etcd-}"
+: inputs "${pod_log_dir-} ${server_kubelet_log-} ${server_pods-} ${server_without_etcd-} ${active_state-} ${main_pid-}"
 : outputs "${runtime_root-}"
 
 # database_facts PATH: prints whether a SQLite database is lost, and the server's open files: the `database` and its `log`,
@@ -55,7 +55,8 @@ failing_pods() {
 }
 
 server_facts() {
-	host_facts "$(age /proc/1)"
+	age /proc/1 || age=
+	host_facts "$age"
 	for path in "$server_root" "$server_root"/*/db; do
 		[ ! -d "$path" ] || [ -w "$path" ] || printf '|read_only %s\n' "$path"
 	done
@@ -72,14 +73,14 @@ server_facts() {
 	# are logged at every start.
 	section server_errors
 	{
-		command timeout "$command_seconds" journalctl "_SYSTEMD_UNIT=$server_unit.service" "_PID=$(property MainPID)" \
+		command timeout "$command_seconds" journalctl "_SYSTEMD_UNIT=$server_unit.service" "_PID=$main_pid" \
 			--since=-2min -n 1000 --no-pager -o cat 2>/dev/null
 		[ -z "$server_kubelet_log" ] || kubelet_lines 2
 	} | sed '/msg="\(Failed to\|Waiting .*: \|Error: \)/s/level=info/level=error/' |
 		awk '/^[EF][0-9]|level=error/ && !/&Container[{]|Failed to set sysctl| 503 response to / { last[/^time=/ ? $3 $4 $5 : $4] = NR " " substr($0, 1, 1200) }
 			END { for (key in last) print last[key] }' | sort -n | tail -n 25 | sed 's/^[0-9]* /|/'
-	[ -z "$server_pods" ] || [ "$(property MainPID)" = 0 ] || failing_pods
+	[ -z "$server_pods" ] || [ "$main_pid" = 0 ] || failing_pods
 	[ -z "$failing" ] || listeners
-	[ "$failing$(property ActiveState)" = active ] || server_state
+	[ "$failing$active_state" = active ] || server_state
 	inspect_files
 }

@@ -1,14 +1,10 @@
 # shellcheck shell=sh
 # Prints facts about a host, its systemd units and the files that they read, and writes nothing. Requires script.sh.
+: inputs "${newline-}"
+: outputs "${restarts-}"
 
 # Prints each absolute path in the input. Nothing else of the input is printed, because it may contain secrets.
 paths() { grep -aoE '(^|[=:, "'\''])/[A-Za-z0-9_][A-Za-z0-9_./+@-]*' | sed 's|^[^/]*||'; }
-property() (
-	set -f
-	IFS='
-'
-	for line in $properties; do case $line in "$1="*) printf '%s\n' "${line#*=}" ;; esac done
-)
 # uses WORD PATH...: prints files of a service, and adds them to those that are inspected.
 uses() {
 	word=$1
@@ -41,21 +37,42 @@ host_facts() {
 		grep -aE ' (upgrade|Upgrade:) (kube|containerd|cri-|runc|docker|etcd)' | tail -n 3 | sed 's/^/|package /'
 }
 
-# unit_files UNIT: prints whether the unit is enabled, and its files. Sets `properties`.
-# shellcheck disable=SC2046 # lists of paths without spaces
+# Sets a variable for each of the lines in `properties`. `needed` and `optional` are the environment files.
+read_properties() {
+	active_state='' main_pid='' restarts='' unit_file_state='' binary='' fragments='' needed='' optional=''
+	rest=$properties$newline
+	while [ -n "$rest" ]; do
+		line=${rest%%"$newline"*} rest=${rest#*"$newline"}
+		value=${line#*=}
+		case $line in
+		ActiveState=*) active_state=$value ;;
+		MainPID=*) main_pid=$value ;;
+		NRestarts=*) restarts=$value ;;
+		UnitFileState=*) unit_file_state=$value ;;
+		FragmentPath=/*) fragments="$value $fragments" ;;
+		DropInPaths=/*) fragments="$fragments $value" ;;
+		EnvironmentFiles=/*'=no)') needed="$needed ${value%% *}" ;;
+		EnvironmentFiles=/*) optional="$optional ${value%% *}" ;;
+		'ExecStart={ path=/'*) value=${value#*path=} && binary=${binary:-${value%% *}} ;;
+		esac
+	done
+}
+
+# unit_files UNIT: prints whether the unit is enabled, and its files. Sets the variables of `read_properties`.
+# shellcheck disable=SC2086 # lists of paths without spaces
 unit_files() {
 	properties=$(timeout 2 systemctl show "$1" 2>/dev/null \
 		-p ActiveState,MainPID,UnitFileState,NRestarts,FragmentPath,DropInPaths,EnvironmentFiles,Environment,ExecStart)
-	main=${properties#*MainPID=}
+	read_properties
 	# The start time is the 22nd field, in 1/100 s since boot.
 	awk '$1 == "btime" { boot = $2 } FNR != NR { sub(/.*\) /, ""); printf "|started %.0f\n", boot + int($20 / 100) }' \
-		/proc/stat "/proc/${main%%[!0-9]*}/stat" 2>/dev/null
+		/proc/stat "/proc/${main_pid:-0}/stat" 2>/dev/null
 	# A unit file in /etc overrides `systemctl mask --runtime`, but the operator's intent is the same.
-	[ ! -c "/run/systemd/system/$1.service" ] || [ "$(property ActiveState)" != inactive ] || echo '|enabled masked-runtime'
-	printf '|enabled %s\n' "$(property UnitFileState)"
-	binary=$(property ExecStart | paths | head -n 1) && binaries="$binaries$binary "
-	[ -z "$binary" ] || uses needs "$binary" $(property EnvironmentFiles | grep -F '=no)' | paths)
-	uses reads $({ property FragmentPath && property DropInPaths && property EnvironmentFiles; } | paths)
+	[ ! -c "/run/systemd/system/$1.service" ] || [ "$active_state" != inactive ] || echo '|enabled masked-runtime'
+	printf '|enabled %s\n' "$unit_file_state"
+	binaries="$binaries$binary "
+	[ -z "$binary" ] || uses needs "$binary" $needed
+	uses reads $fragments $needed $optional
 	for path in /etc/systemd/system/"$1".service.d/*.conf /run/systemd/system/"$1".service.d/*.conf; do
 		case $properties in *"$path"*) ;; *) [ ! -s "$path" ] || printf '|unloaded %s\n' "$path" ;; esac
 	done
@@ -67,7 +84,10 @@ listeners() {
 	timeout 2 systemctl list-sockets --no-legend 2>/dev/null | sed -n 's/^\([^ /@]*:[0-9][0-9]*\)  *\([^ ]*\.socket\).*/|\1 \2 systemd/p'
 	timeout 2 ss -ltnp 2>/dev/null | sed -n 's/^[^ ]*  *[0-9]*  *[0-9]*  *\([^ ]*:[0-9]*\) .*users:(("\([^"]*\)",pid=\([0-9]*\).*/\1 \3 \2/p' |
 		sort -u | head -n 100 | while read -r socket pid process; do
-		owner=$(sed -n 's|.*/system\.slice/\([^/]*\.service\)$|\1|p' "/proc/$pid/cgroup" 2>/dev/null | head -n 1)
+		owner=
+		while read -r group; do
+			case ${group##*/system.slice/} in */*) ;; *.service) owner=${owner:-${group##*/}} ;; esac
+		done 2>/dev/null <"/proc/$pid/cgroup"
 		printf '|%s %s %s\n' "$socket" "${owner:--}" "$process"
 	done
 }

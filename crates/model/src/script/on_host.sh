@@ -37,13 +37,14 @@ done
 # Last in PATH: binaries that a run copied here because the host had none.
 append_path "$kept_programs"
 
-# Prints the manifest's path: its normal place, or where rrecover or an operator moved it.
-find_manifest() {
+# Sets `found` to the manifest's path: its normal place, or where rrecover or an operator moved it.
+has_manifest() {
 	for found in "$manifest" "$stopped_manifest" "${manifest%/*/*}"/etcd.yaml*; do
-		[ -f "$found" ] && printf '%s\n' "$found" && return 0
+		[ ! -f "$found" ] || return 0
 	done
 	return 1
 }
+find_manifest() { has_manifest && printf '%s\n' "$found"; }
 
 # Whether the host has kubeadm's etcd CA. $pod_cert_dir follows the API server's certificates, which another
 # distribution may keep below its mark.
@@ -62,7 +63,7 @@ if [ -z "$deployment" ]; then
 		deployment=kubeadm
 	elif [ -e "$env_file" ]; then
 		deployment=host
-	elif [ -z "$configured" ] && { has_kubeadm_ca || find_manifest >/dev/null; }; then
+	elif [ -z "$configured" ] && { has_kubeadm_ca || has_manifest; }; then
 		deployment=kubeadm
 	fi
 fi
@@ -112,7 +113,7 @@ adapt_etcd
 settings() {
 	case $deployment in
 	# If the manifest could not be parsed, its intact flags count.
-	kubeadm) found=$(find_manifest) && if [ -n "$pod_settings" ]; then printf %s "$pod_settings"; else arguments <"$found"; fi ;;
+	kubeadm) has_manifest && if [ -n "$pod_settings" ]; then printf %s "$pod_settings"; else arguments <"$found"; fi ;;
 	container) printf '%s\n' "$container_settings" ;;
 	embedded) configuration <"$env_file" ;;
 	server) server_settings ;;
@@ -167,7 +168,8 @@ if [ "$deployment" = container ]; then container_settings=$(container_settings);
 
 # setting NAME: prints the value of an etcd setting, or nothing if it is not set.
 setting() {
-	settings 2>/dev/null | sed -n "s/^[[:space:]]*$1[[:space:]]*=//p" | tail -n 1 | tr -d "\"'\r "
+	settings 2>/dev/null | awk -v "name=$1" '
+		sub("^[ \t]*" name "[ \t]*=", "") { gsub(/["\047\r ]/, ""); last = $0 "\n" } END { printf "%s", last }'
 }
 
 usable() {
@@ -220,9 +222,9 @@ pod_process() {
 		etcd_processes | head -n 1
 		return
 	fi
-	serves=$(setting ETCD_ADVERTISE_CLIENT_URLS)
 	for one in $(etcd_processes); do
 		grep -qs '^NSpid:[[:space:]]*[0-9]*[[:space:]]1$' "/proc/$one/status" || continue
+		serves=$(setting ETCD_ADVERTISE_CLIENT_URLS)
 		if cat "/proc/$one/cmdline" "/proc/$one/environ" 2>/dev/null | tr '\0' '\n' |
 			grep -qxF -e "${serves:-?}" -e "--advertise-client-urls=$serves" -e "ETCD_ADVERTISE_CLIENT_URLS=$serves"; then
 			echo "$one"
@@ -263,7 +265,7 @@ MainPID={{.State.Pid}}' etcd 2>/dev/null || echo LoadState=not-found
 	elif [ $enabled = enabled ] && systemctl is-active --quiet "$kubelet_unit" 2>/dev/null; then
 		# The kubelet keeps trying to start the pod.
 		active=activating
-	elif ! find_manifest >/dev/null; then
+	elif ! has_manifest; then
 		loaded=not-found
 	fi
 	printf '%s\n' "LoadState=$loaded" "ActiveState=$active" "UnitFileState=$enabled" \
@@ -327,7 +329,8 @@ pod_programs() {
 
 # The container's binaries come first in PATH: those on the host may be of another version.
 if [ -n "$pod" ]; then
-	image=${pod_image:-$(grep -shom 1 'image: .*' "$(find_manifest)" | cut -d ' ' -f 2)}
+	image=$pod_image
+	[ -n "$image" ] || ! has_manifest || image=$(grep -shom 1 'image: .*' "$found" | cut -d ' ' -f 2)
 elif [ "$deployment" = container ]; then
 	image=$(docker inspect --format '{{.Config.Image}}' etcd 2>/dev/null)
 else

@@ -19,7 +19,7 @@ pub use aside::snapshot_of_aside;
 pub(super) use commit::commit_script;
 
 use super::etcd_service::SERVICE;
-use super::host_script::{given, path_or, run_directory, text_or};
+use super::host_script::{HostScript, given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::data_dir::{self, is_in_place};
@@ -116,11 +116,13 @@ impl<'a> Task<'a> {
         let context = self.context;
         // If this host was already restored, the other members need the same snapshot, not a new one.
         let kept = Taken { how: "kept".to_owned(), ..Taken::default() };
-        let taken = if is_in_place(context) { kept } else { self.take_there().await? };
+        let on_host = etcdctl::on_host(context, self.args).await?;
+        let taken = if is_in_place(context) { kept } else { self.take_there(&on_host).await? };
         if context.check {
             return Ok(self.promise(&taken.would(), &self.local_copy()));
         }
-        let (fetched, status) = tokio::try_join!(fetch::fetch(context, &self.file), self.status())?;
+        let (fetched, status) =
+            tokio::try_join!(fetch::fetch(context, &self.file), self.status(on_host))?;
         let verified = Verified::read(&self.file, &status, &fetched.digests)?;
         verified.digest_holds(matches!(taken.how.as_str(), "copied" | "kept"))?;
         let local = self.local_copy();
@@ -133,12 +135,11 @@ impl<'a> Task<'a> {
     }
 
     /// Takes the snapshot on the host; in check mode, only finds out how it would be taken.
-    async fn take_there(&self) -> Result<Taken, ModuleError> {
+    async fn take_there(&self, on_host: &HostScript) -> Result<Taken, ModuleError> {
         let context = self.context;
         let data_dir =
             path_or(context, self.args, "data_dir", "etcd_data_dir", defaults::ETCD_DATA_DIR)?;
-        let script = Etcdctl::new(context, self.args)
-            .await?
+        let script = Etcdctl::located(context, self.args, on_host.clone())?
             .script("")
             .then(LISTENER)
             .set("data_dir", &data_dir)
@@ -176,7 +177,8 @@ impl<'a> Task<'a> {
             return Ok(self.promise("would copy the snapshot to the host", &local));
         }
         let changed = self.upload(&local, here).await?;
-        let verified = Verified::read(&self.file, &self.status().await?, &digests)?;
+        let status = self.status(etcdctl::on_host(self.context, self.args).await?).await?;
+        let verified = Verified::read(&self.file, &status, &digests)?;
         verified.digest_holds(self.args.boolean("skip_hash_check", false)?)?;
         verified.holds_keys()?;
         let msg = format!("copied a snapshot{} to the host", verified.at_revision());
@@ -226,9 +228,8 @@ impl<'a> Task<'a> {
     }
 
     /// Returns the size of the file on the host and the output of `snapshot status` for it.
-    async fn status(&self) -> Result<Output, ModuleError> {
-        let script = etcdctl::on_host(self.context, self.args).await?.set("file", &self.file);
-        script.then(include_str!("verify.sh")).output(self.context).await
+    async fn status(&self, on_host: HostScript) -> Result<Output, ModuleError> {
+        on_host.set("file", &self.file).then(include_str!("verify.sh")).output(self.context).await
     }
 
     fn local_copy(&self) -> PathBuf {

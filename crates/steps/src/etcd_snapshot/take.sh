@@ -32,7 +32,7 @@ end_tree() {
 # Saves the running member. Fails within a minute if no data arrives; once it does, the transfer may take $seconds.
 take_live() {
 	[ "$check" = no ] || return 0
-	answers || case $? in
+	[ -n "$has_answered" ] || answers || case $? in
 	126 | 127)
 		refuse "etcdctl does not run on this host: $(why_silent)" \
 			"install the etcdctl of this member's version, then run again"
@@ -85,9 +85,9 @@ take_stopped() {
 	printf 'copy=%s\n' "$scratch"
 }
 
-restart=no
+restart=no has_answered=''
 case $wanted in
-auto) if answers; then wanted=live; else wanted=stopped; fi ;;
+auto) if answers; then wanted=live has_answered=yes; else wanted=stopped; fi ;;
 esac
 "take_$wanted"
 [ "$check" = no ] || echo "how=$wanted"

@@ -8,15 +8,15 @@
 # of_pod NAME LIST: prints a pod's lines in one of the layout's lists
 of_pod() { printf '%s\n' "$2" | sed -n "s/^$1	//p"; }
 
-# on_host PATH: translates a container path to the host path, using $volumes
+# on_host PATH: sets `file` to the host path of a container path, using $volumes
 on_host() {
-	printf '%s\n' "$volumes" | {
-		while IFS='	' read -r inside outside; do
-			[ -n "$inside" ] || continue
-			case $1 in "$inside" | "$inside"/*) printf '%s\n' "$outside${1#"$inside"}" && exit ;; esac
-		done
-		printf '%s\n' "$1"
-	}
+	file=$1
+	while IFS='	' read -r inside outside; do
+		[ -n "$inside" ] || continue
+		case $1 in "$inside" | "$inside"/*) file=$outside${1#"$inside"} && return ;; esac
+	done <<-END
+		$volumes
+	END
 }
 
 # Succeeds if kubeadm generates this file separately on each host.
@@ -32,18 +32,18 @@ is_generated() {
 }
 
 # follow PATH DEPTH: prints the host path of this container file, and of the files that it refers to, to DEPTH levels
-follow() (
-	file=$(on_host "$1")
-	[ -f "$file" ] && ! is_generated "$file" || exit 0
+follow() {
+	on_host "$1"
+	[ -f "$file" ] && ! is_generated "$file" || return 0
 	printf '%s\n' "$file"
-	[ "$2" -gt 0 ] || exit 0
-	case $file in *.crt | *.key | *.pem | *.pub) exit 0 ;; esac
+	[ "$2" -gt 0 ] || return 0
+	case $file in *.crt | *.key | *.pem | *.pub) return 0 ;; esac
 	grep -Eio '(path|file|config|certificate|authority|client-key)"?: *[^ ,}]+' "$file" 2>/dev/null |
 		sed 's/^[^:]*: *//' | tr -d "\"'\r" | while IFS= read -r named; do
 		case $named in /*) ;; *) named=${1%/*}/${named#./} ;; esac
 		follow "$named" $(($2 - 1))
 	done
-)
+}
 
 certs=$kube_cert_dir
 if [ -z "$api_manifest" ] || [ ! -f "$certs/ca.crt" ]; then

@@ -1,7 +1,10 @@
 # shellcheck shell=sh
 # Prints the properties that a node and its peer should share, as lines of `KEYWORD VALUE`, and writes nothing.
 
-timeout 30 systemctl list-unit-files --state=enabled --type=service,socket,timer --no-legend | awk '{ print "unit " $1 }'
+# `systemctl list-unit-files` takes a second to find the same links.
+for link in /etc/systemd/system/*.wants/* /etc/systemd/system/*.requires/*; do
+	case $link in *.service | *.socket | *.timer) [ ! -e "$link" ] || echo "unit ${link##*/}" ;; esac
+done
 
 # Ports above these are chosen at random, or belong to a Service.
 timeout 10 ss -ltn 2>/dev/null | awk 'NR > 1 { sub(/.*:/, "", $4); if ($4 + 0 < 30000) print "port " $4 }'

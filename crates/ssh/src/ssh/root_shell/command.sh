@@ -2,7 +2,9 @@
 # Runs one command as root on the pipes of a relay. Arguments: the relay's PID, its token, and the command line.
 pipes=/proc/$1/fd
 # The PID may belong to another process by now.
-grep -qF "$2" "/proc/$1/cmdline" || exit
+read -r arguments <"/proc/$1/cmdline"
+# Before version 4.3, bash reads only up to the first NUL.
+case $arguments in *"$2"*) ;; *) grep -qF "$2" "/proc/$1/cmdline" || exit ;; esac
 trap 'kill -KILL "$1"' EXIT
 for pipe in 0 1 2 5; do [ -p "$pipes/$pipe" ] || exit; done
 exec <"$pipes/0" 3>"$pipes/1" 4>"$pipes/2" 5>"$pipes/5"
