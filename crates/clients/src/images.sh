@@ -55,6 +55,7 @@ containerd_setting() {
 # Prints `client NAME`, and then a line for each of these:
 #   image NAME     an image that is here
 #   alias NAME     the digest of one that has a tag
+#   pulled NAME REFERENCE  one that containerd has pulled for the kubelet, and its repository and digest
 #   partial NAME   one whose layers containerd has discarded after unpacking them
 #   used NAME      one that a container here is made of
 #   static NAME    one that a static pod runs
@@ -66,7 +67,17 @@ look() {
 	used | sed 's/^/used /'
 	case $client in
 	ctr)
-		ctr -n k8s.io images list -q | sed 's/^/image /'
+		# A pull also records the image under its digest, which an import does not.
+		ctr -n k8s.io images list | awk '
+			NR > 1 { print "image " $1; digest[$1] = $3 }
+			END {
+				for (name in digest) {
+					reference = name
+					sub(/(:[^\/]*|@.*)$/, "", reference)
+					reference = reference "@" digest[name]
+					if (reference in digest) print "pulled " name " " reference
+				}
+			}'
 		ctr -n k8s.io images check 2>/dev/null | awk '$4 == "incomplete" { print "partial " $1 }'
 		ctr -n k8s.io containers list 'labels."io.cri-containerd.kind"==sandbox' |
 			awk 'NR > 1 { print "sandbox " $2 }' | sort -u
@@ -207,4 +218,9 @@ pull() {
 		*) cri "$1" pull "$2" ;;
 		esac
 	fi >/dev/null
+}
+
+# pull_as SECONDS REFERENCE NAME: pulls by digest into containerd, and gives the image that name too.
+pull_as() {
+	pull "$1" "$2" && { [ "$2" = "$3" ] || ctr_images tag "$2" "$3" >/dev/null; }
 }

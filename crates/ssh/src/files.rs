@@ -5,7 +5,8 @@
 //! that is a symbolic link is replaced, not followed. Extended attributes are not copied; under SELinux the file gets
 //! the label that the policy has for its path.
 
-use super::{Command, Connection, Input, Output, RunAs, Sink, TransportError, quote};
+use super::{Command, Connection, Input, Output, RunAs, Sink, TransportError};
+use super::{compression_pays, quote};
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
@@ -91,7 +92,8 @@ pub struct Steps {
 }
 
 /// Writes standard input to the target. Before it stand the function `sha256`, and `target`, `dir`, `tmp`, `expected`,
-/// `mode`, `owner` and `group`, the last three empty for "as it was".
+/// `mode`, `owner` and `group`, the last three empty for "as it was". `unpack` may be a command that
+/// decodes the input.
 const WRITE: &str = r#"
 umask 077
 say() { echo "$1" >&2; exit 1; }
@@ -99,7 +101,7 @@ say() { echo "$1" >&2; exit 1; }
 [ ! -d "$target" ] || say "the path is a directory"
 trap 'rm -f -- "$tmp"' EXIT
 trap 'exit 129' HUP; trap 'exit 130' INT; trap 'exit 141' PIPE; trap 'exit 143' TERM
-cat > "$tmp" || exit 1
+${unpack:-cat} > "$tmp" || exit 1
 found=$(sha256 < "$tmp") || exit 1
 found=${found%% *}
 [ "$found" = "$expected" ] || { echo "$found"; exit 97; }
@@ -148,13 +150,17 @@ pub async fn send(
     deadline: Duration,
 ) -> Result<(), FileError> {
     let output = put(to, run_as, source, expected, place, &Steps::default(), deadline).await?;
+    written(&output, to, place)
+}
+
+fn written(output: &Output, to: &dyn Connection, place: &Place) -> Result<(), FileError> {
     match output.rc {
         0 => Ok(()),
         _ => Err(FileError::Host {
             host: to.host().to_owned(),
             action: "write".into(),
             path: place.path.clone(),
-            reason: words(&output),
+            reason: words(output),
         }),
     }
 }
@@ -191,6 +197,7 @@ pub async fn put(
         ("dir", directory),
         ("tmp", &temporary),
         ("expected", expected),
+        ("unpack", ""),
         ("mode", place.mode.as_deref().unwrap_or_default()),
         ("owner", place.owner.as_deref().unwrap_or_default()),
         ("group", place.group.as_deref().unwrap_or_default()),
@@ -223,7 +230,7 @@ pub async fn download(
         .tempfile_in(directory.unwrap_or(Path::new(".")))
         .map_err(|error| local(into, &error))?
         .into_temp_path();
-    let expected = receive(from, run_as, path, &temporary, deadline).await?;
+    let expected = receive(from, run_as, ("cat", path), &temporary, deadline).await?;
     let found = digest_of(&Input::File(temporary.to_path_buf())).await?;
     if found != expected {
         return Err(FileError::Digest { path: into.display().to_string(), expected, found });
@@ -232,11 +239,12 @@ pub async fn download(
     Ok(found)
 }
 
-/// Streams `path` into a local file, and returns the SHA-256 that the host computed. The caller must verify it.
+/// Streams `path` through the command `pack` into a local file, and returns the SHA-256 that the host computed of the
+/// original. The caller must verify it.
 async fn receive(
     from: &dyn Connection,
     run_as: Option<RunAs>,
-    path: &str,
+    (pack, path): (&str, &str),
     into: &Path,
     deadline: Duration,
 ) -> Result<String, FileError> {
@@ -244,7 +252,7 @@ async fn receive(
     // The digest is the last line of standard error, since the content is standard output.
     let script = format!(
         "{SHA256}[ -f {quoted} ] || {{ echo 'the path is missing or not a file' >&2; exit 1; }}\n\
-         cat < {quoted} || exit 1\nsha256 < {quoted} >&2"
+         {pack} < {quoted} || exit 1\nsha256 < {quoted} >&2"
     );
     let sink = Sink::File(into.to_owned());
     let command = Command::new(script).run_as(run_as).stdout(sink).deadline(deadline);
@@ -267,7 +275,8 @@ async fn receive(
 const SMALL: usize = 64 * 1024;
 
 /// Copies a file from one host to another through this machine, in constant memory, and gives its
-/// SHA-256. A large one rests in a temporary file here (mode 0600), which is removed.
+/// SHA-256. A large one rests in a temporary file here (mode 0600), which is removed. Over a slow connection
+/// it travels compressed.
 pub async fn relay(
     from: (&dyn Connection, Option<RunAs>, &str),
     to: (&dyn Connection, Option<RunAs>, &Place),
@@ -283,20 +292,23 @@ pub async fn relay(
         return Err(FileError::Digest { path: to.2.path.clone(), expected: digest, found: sent });
     }
     let (from, from_run_as, path) = from;
-    let resting = resting(from.host(), path);
+    let (pack, unpack) =
+        if compression_pays(from, to.0).await { ("gzip -1", "gzip -d") } else { ("cat", "cat") };
+    let resting = resting([from.host(), path, pack]);
     let fetch = async || {
         let directory =
             tempfile::tempdir().map_err(|error| local(&std::env::temp_dir(), &error))?;
         let file = directory.path().join(RESTS_AS);
         // The target verifies the source's digest, which covers both transfers.
-        let digest = receive(from, from_run_as, path, &file, deadline).await?;
+        let digest = receive(from, from_run_as, (pack, path), &file, deadline).await?;
         Ok::<_, FileError>((directory, digest))
     };
     let (directory, digest) = resting.get_or_try_init(fetch).await?;
     let (to, to_run_as, place) = to;
     let left = until.saturating_duration_since(Instant::now());
     let file = Input::File(directory.path().join(RESTS_AS));
-    send(to, to_run_as, file, digest, place, left).await?;
+    let steps = Steps { first: format!("unpack={}\n", quote(unpack)), ..Steps::default() };
+    written(&put(to, to_run_as, file, digest, place, &steps, left).await?, to, place)?;
     Ok(digest.clone())
 }
 
@@ -306,17 +318,17 @@ type Resting = OnceCell<(TempDir, String)>;
 /// The name of the file in that directory.
 const RESTS_AS: &str = "file";
 
-/// By host and path.
-type OnTheWay = HashMap<(String, String), Weak<Resting>>;
+/// By host, path and encoding.
+type OnTheWay = HashMap<[String; 3], Weak<Resting>>;
 
 /// The files that are on their way.
 static ON_THE_WAY: LazyLock<Mutex<OnTheWay>> = LazyLock::new(Mutex::default);
 
 /// Several hosts that want the same file at the same time share one download. The last of them removes it.
-fn resting(host: &str, path: &str) -> Arc<Resting> {
+fn resting(key: [&str; 3]) -> Arc<Resting> {
     let mut all = ON_THE_WAY.lock().unwrap_or_else(PoisonError::into_inner);
     all.retain(|_, resting| resting.strong_count() > 0);
-    let place = all.entry((host.to_owned(), path.to_owned())).or_default();
+    let place = all.entry(key.map(str::to_owned)).or_default();
     place.upgrade().unwrap_or_else(|| {
         let resting = Arc::default();
         *place = Arc::downgrade(&resting);

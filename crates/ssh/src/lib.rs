@@ -4,6 +4,7 @@
 //! does not depend on plans or clusters. Every operation has a deadline. Losing the connection after a command
 //! was sent yields [`TransportError::Lost`]: the command's outcome is unknown, so it is never retried silently.
 
+mod compression;
 mod connection;
 mod failure;
 pub mod fake;
@@ -22,6 +23,8 @@ mod traffic;
 
 use std::{pin::Pin, process::ExitCode};
 
+#[doc(hidden)] // internal
+pub use compression::compression_pays;
 pub use connection::{
     BoxStream, Command, Connection, Duplex, Input, Output, RunAs, RunAsMethod, Sink,
 };

@@ -5,7 +5,7 @@ mod name;
 pub use name::whole;
 
 use rrecover_ssh::Output;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The exit code of `timeout` when the time is over.
 const TIMED_OUT: i32 = 124;
@@ -21,6 +21,8 @@ pub struct Images {
     pub used: BTreeSet<String>,
     /// The digests of images that are in `present` with a tag.
     aliases: BTreeSet<String>,
+    /// The repository and digest from which an image in `present` was pulled.
+    origins: BTreeMap<String, String>,
     partial: BTreeSet<String>,
     static_pods: BTreeSet<String>,
     sandboxes: BTreeSet<String>,
@@ -51,6 +53,10 @@ impl Images {
             present: lines("image").filter(|name| !is_id(name)).map(str::to_owned).collect(),
             used: names("used"),
             aliases: names("alias"),
+            origins: lines("pulled")
+                .filter_map(|line| line.split_once(' '))
+                .map(|(name, origin)| (name.to_owned(), origin.to_owned()))
+                .collect(),
             partial: names("partial"),
             static_pods: names("static"),
             sandboxes: names("sandbox"),
@@ -80,6 +86,12 @@ impl Images {
             _ if self.partial.contains(image) => Err(Obstacle::Discarded),
             _ => Ok(name),
         }
+    }
+
+    /// Returns `REPOSITORY@DIGEST` if containerd has pulled the image with this fully qualified name. An image that was
+    /// imported may be in no registry, or another one may have its name there.
+    pub fn origin(&self, image: &str) -> Option<String> {
+        self.origins.get(self.spelling(image)?).cloned()
     }
 
     /// Returns the runtime's own name for an image.

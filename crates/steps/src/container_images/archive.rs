@@ -2,7 +2,7 @@
 
 use crate::host_script::HostScript;
 use crate::{Context, ModuleError};
-use rrecover_ssh::{Sink, quote};
+use rrecover_ssh::{Sink, compression_pays, quote};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
@@ -13,6 +13,7 @@ use tokio::sync::OnceCell;
 /// than an import. The last of them removes it.
 pub(super) struct Archive {
     path: PathBuf,
+    is_compressed: bool,
     /// Keeps the file, and lets later callers find it.
     _export: Arc<Export>,
 }
@@ -24,14 +25,17 @@ type Export = OnceCell<TempPath>;
 static EXPORTS: LazyLock<Mutex<HashMap<[String; 2], Weak<Export>>>> = LazyLock::new(Mutex::default);
 
 impl Archive {
-    /// Exports the images with the `save` function of `runtime`, unless the same export is in progress or in use.
+    /// Exports the images with the `save` function of `runtime`, unless the same export is in progress or in use. The
+    /// archive is compressed if that shortens its way from one host to the other.
     pub(super) async fn export(
-        from: &Context,
+        (from, to): (&Context, &Context),
         (client, runtime): (&str, &HostScript),
         images: &[String],
     ) -> Result<Self, ModuleError> {
         let names = images.iter().map(|image| quote(image)).collect::<Vec<_>>().join(" ");
-        let save = runtime.clone().then(include_str!("send.sh")).then(&format!("send {names}"));
+        let is_compressed = compression_pays(&*from.connection, &*to.connection).await;
+        let send = format!("{} {names}", if is_compressed { "send_compressed" } else { "send" });
+        let save = runtime.clone().then(include_str!("send.sh")).then(&send);
         let export = async || {
             let file = NamedTempFile::new().map_err(|error| {
                 ModuleError::Failed(format!("cannot store images locally: {error}"))
@@ -47,9 +51,14 @@ impl Archive {
                 stderr: output.stderr_text(),
             })
         };
-        let shared = in_progress([from.connection.host().to_owned(), format!("{client} {names}")]);
+        let shared = in_progress([from.connection.host().to_owned(), format!("{client} {send}")]);
         let path = shared.get_or_try_init(export).await?.to_path_buf();
-        Ok(Self { path, _export: shared })
+        Ok(Self { path, is_compressed, _export: shared })
+    }
+
+    /// The shell command that imports the archive from its standard input.
+    pub(super) fn load(&self) -> &'static str {
+        if self.is_compressed { "gzip -d | load" } else { "load" }
     }
 
     /// The file, which exists as long as this value does.

@@ -1,8 +1,8 @@
 //! `container_images`: copies the images that a node needs from a node that has them.
 //!
-//! In an air-gapped cluster, other nodes are the only source. Missing images pass through the local machine in one
-//! archive, since images share layers. A node needs the images that run on every node of its kind: static pods (which
-//! the API may not list yet), DaemonSets and the pause container.
+//! In an air-gapped cluster, other nodes are the only source. Images that the host cannot pull pass through the local
+//! machine in one archive, since images share layers. A node needs the images that run on every node of its kind:
+//! static pods (which the API may not list yet), DaemonSets and the pause container.
 
 mod archive;
 mod supply;
@@ -72,7 +72,7 @@ impl Module for ContainerImages {
 
 /// Exports the missing images to this machine, if there are any.
 async fn export(context: Context, args: Args) -> Result<Option<Archive>, ModuleError> {
-    Supply::plan(&context, &args).await?.export().await
+    Supply::plan(&context, &args).await?.export(&context).await
 }
 
 /// Imports a local image archive, such as one from a backup. Importing an existing image again is harmless.
@@ -96,7 +96,8 @@ impl Supply {
         let client = given(args, "client")?.unwrap_or_default();
         let theirs = Runtime::of(&peer, args, &client).await?;
         let wanted = wanted(context, args, &theirs.images).await?;
-        let required = if given(args, "node")?.is_some() {
+        let joins = given(args, "node")?.is_some();
+        let required = if joins {
             theirs.images.essential(!joins_as_worker(context))
         } else if client.is_empty() {
             BTreeSet::new()
@@ -109,7 +110,7 @@ impl Supply {
             Err(_) if context.check || args.boolean("background", false)? => Runtime::default(),
             ours => ours?,
         };
-        Ok(Self { peer, theirs, ours, wanted, required })
+        Ok(Self { peer, theirs, ours, wanted, required, pulls_first: joins })
     }
 }
 

@@ -48,3 +48,9 @@ send() (
 	fi
 	save "$@"
 )
+
+# The same through gzip. It fails if either does.
+send_compressed() {
+	{ failed=$({ { send "$@" 3>&- || echo send >&3; } | gzip -1 || echo gzip >&3; } 3>&1 >&4); } 4>&1
+	[ -z "$failed" ]
+}

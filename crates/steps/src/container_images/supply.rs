@@ -1,4 +1,7 @@
-//! Gets each missing image onto a host: from its peer, or else from the image's registry.
+//! Gets each missing image onto a host.
+//!
+//! A joining node first pulls what its peer has pulled, by the same digest, because that need not pass through this
+//! machine. The rest is copied from the peer.
 //!
 //! An image that the control plane needs has to be there before an etcd member is added, so the step pulls it, or fails.
 //! The kubelet pulls the others later, with the credentials of their pods.
@@ -9,9 +12,10 @@ use crate::{Args, Context, ModuleError, Outcome};
 use rrecover_clients::IMAGES;
 use rrecover_clients::images::{Images, last_line, reason};
 use rrecover_clients::kube_layout::kube_script;
-use rrecover_ssh::{Input, quote};
+use rrecover_clients::kubectl::quoted;
+use rrecover_ssh::Input;
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// The time limit for pulling one image.
 const PULL: Duration = Duration::from_secs(300);
@@ -54,16 +58,29 @@ pub(super) struct Supply {
     pub(super) wanted: BTreeSet<String>,
     /// The images without which the step fails.
     pub(super) required: BTreeSet<String>,
+    /// Whether to try the registries before the peer. A repair does not: it follows a pull that has failed.
+    pub(super) pulls_first: bool,
 }
 
 /// The reason for each image that is still missing.
 type Left = BTreeMap<String, String>;
 
 impl Supply {
-    /// Divides the missing images into those that the peer can export, each with its name there, and the others.
-    fn missing(&self) -> (BTreeMap<String, String>, Left) {
+    fn missing(&self) -> impl Iterator<Item = &String> {
+        self.wanted.union(&self.required).filter(|it| !self.ours.images.has(it))
+    }
+
+    /// Returns the missing images that are tried in their registries first, each with the name and digest to ask for.
+    fn pullable(&self) -> BTreeMap<String, String> {
+        let origin = |image: &String| Some((image.clone(), self.theirs.images.origin(image)?));
+        self.missing().filter(|_| self.pulls_first).filter_map(origin).collect()
+    }
+
+    /// Divides the missing images, except the `pulled` ones, into those that the peer can export, each with its name
+    /// there, and the others.
+    fn remaining(&self, pulled: &[String]) -> (BTreeMap<String, String>, Left) {
         let (mut exportable, mut left) = (BTreeMap::new(), Left::new());
-        for image in self.wanted.union(&self.required).filter(|it| !self.ours.images.has(it)) {
+        for image in self.missing().filter(|it| !pulled.contains(it)) {
             match self.theirs.images.exportable(image) {
                 Ok(name) => exportable.insert(image.clone(), name.to_owned()),
                 Err(obstacle) => left.insert(
@@ -76,17 +93,19 @@ impl Supply {
     }
 
     /// Exports the images that [`Self::run`] will copy, if there are any.
-    pub(super) async fn export(&self) -> Result<Option<Archive>, ModuleError> {
-        let names: Vec<String> = self.missing().0.into_values().collect();
+    pub(super) async fn export(&self, to: &Context) -> Result<Option<Archive>, ModuleError> {
+        let pulled = Vec::from_iter(self.pullable().into_keys());
+        let names: Vec<String> = self.remaining(&pulled).0.into_values().collect();
         if names.is_empty() {
             return Ok(None);
         }
-        self.archive(&names).await.map(Some)
+        self.archive(to, &names).await.map(Some)
     }
 
-    /// Copies what it can, and pulls the rest of the required images. `from` is the peer's name.
+    /// Pulls and copies what it can, and then pulls the rest of the required images by their tags. `from` is the peer's name.
     pub(super) async fn run(&self, context: &Context, from: &str) -> Result<Outcome, ModuleError> {
-        let (exportable, mut left) = self.missing();
+        let same = self.pull_same(context).await?;
+        let (exportable, mut left) = self.remaining(&same);
         let copied = if context.check {
             exportable.into_values().collect()
         } else {
@@ -96,16 +115,17 @@ impl Supply {
         for image in &self.required {
             let Some(not_copied) = left.remove(image) else { continue };
             if !context.check
-                && let Err(not_pulled) = self.pull(context, image).await?
+                && let Err(not_pulled) = self.call(context, "pull", &[image]).await?
             {
                 let msg = format!(
                     "`{0}` needs the image {image}, which could be neither copied ({not_copied}) nor pulled \
                      ({not_pulled}); {1} other images were added to that host. Let `{0}` reach the \
                      registry, or import the image there, then run the same command again",
                     context.connection.host(),
-                    copied.len() + pulled.len(),
+                    same.len() + copied.len() + pulled.len(),
                 );
                 left.insert(image.clone(), not_pulled);
+                let pulled = [same, pulled].concat();
                 return Ok(Outcome { failed: true, ..outcome(msg, copied, pulled, &left) });
             }
             pulled.push(image.clone());
@@ -113,6 +133,9 @@ impl Supply {
         let (copy, pull) =
             if context.check { ("would copy", "would pull") } else { ("copied", "pulled") };
         let mut said = Vec::new();
+        if !same.is_empty() {
+            said.push(format!("{pull} {} images by their digests on `{from}`", same.len()));
+        }
         if !copied.is_empty() {
             said.push(format!("{copy} {} images from `{from}`", copied.len()));
         }
@@ -128,7 +151,27 @@ impl Supply {
         if said.is_empty() {
             said.push(format!("this host needs no more images from `{from}`"));
         }
-        Ok(outcome(said.join("; "), copied, pulled, &left))
+        Ok(outcome(said.join("; "), copied, [same, pulled].concat(), &left))
+    }
+
+    /// Pulls the [`Self::pullable`] images, and returns those that have arrived. A registry that has failed is not asked
+    /// again, because each attempt may last until its connection times out. After [`PULL`], no further pull starts,
+    /// so that time is left to copy.
+    async fn pull_same(&self, to: &Context) -> Result<Vec<String>, ModuleError> {
+        let (mut pulled, mut failed) = (Vec::new(), BTreeSet::new());
+        let end = Instant::now() + PULL;
+        for (image, origin) in self.pullable() {
+            let registry = origin.split('/').next().unwrap_or_default().to_owned();
+            if failed.contains(&registry) || Instant::now() > end {
+                continue;
+            }
+            if to.check || self.call(to, "pull_as", &[&origin, &image]).await?.is_ok() {
+                pulled.push(image);
+            } else {
+                failed.insert(registry);
+            }
+        }
+        Ok(pulled)
     }
 
     /// Returns the names of the images that were copied, and adds the others to `left`.
@@ -156,21 +199,27 @@ impl Supply {
         Ok(copied)
     }
 
-    async fn archive(&self, names: &[String]) -> Result<Archive, ModuleError> {
-        Archive::export(&self.peer, (&self.theirs.images.client, &self.theirs.script), names).await
+    async fn archive(&self, to: &Context, names: &[String]) -> Result<Archive, ModuleError> {
+        Archive::export((&self.peer, to), (&self.theirs.images.client, &self.theirs.script), names)
+            .await
     }
 
     async fn copy(&self, to: &Context, names: &[String]) -> Result<(), ModuleError> {
-        let archive = self.archive(names).await?;
-        let load = self.ours.script.clone().then("load");
+        let archive = self.archive(to, names).await?;
+        let load = self.ours.script.clone().then(archive.load());
         let what = format!("importing {}", names.join(", "));
         load.run_with(to, &what, "images import", Input::File(archive.path())).await.map(drop)
     }
 
-    /// The inner `Err` is the error of the runtime's client.
-    async fn pull(&self, to: &Context, image: &str) -> Result<Result<(), String>, ModuleError> {
-        let pull =
-            self.ours.script.clone().then(&format!("pull {} {}", PULL.as_secs(), quote(image)));
+    /// Calls a function of `images.sh` that pulls. The inner `Err` is the error of the runtime's client.
+    async fn call(
+        &self,
+        to: &Context,
+        function: &str,
+        names: &[&String],
+    ) -> Result<Result<(), String>, ModuleError> {
+        let call = format!("{function} {} {}", PULL.as_secs(), quoted(names));
+        let pull = self.ours.script.clone().then(&call);
         let output = pull.output_with(to, Input::Empty, PULL + SPARE).await?;
         Ok(if output.success() { Ok(()) } else { Err(reason(&output)) })
     }

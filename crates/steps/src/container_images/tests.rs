@@ -81,7 +81,7 @@ async fn hosts_that_need_the_same_images_share_one_export() {
         .then(r#"save() { echo "$1" >>"$calls"; printf %s "$1"; }"#);
     let from = context("peer", directory.path());
     let export = async |name: &str| {
-        Archive::export(&from, ("ctr", &runtime), &[name.to_owned()]).await.unwrap()
+        Archive::export((&from, &from), ("ctr", &runtime), &[name.to_owned()]).await.unwrap()
     };
     let (first, second, other) = tokio::join!(export("a"), export("a"), export("b"));
     let read = |path: &Path| std::fs::read_to_string(path).unwrap();
@@ -131,7 +131,38 @@ async fn supply(peer: &str, host: &str, wants: &[&str]) -> Outcome {
     let ours = Runtime::read(&to, HostScript::default().then(host)).await.unwrap();
     let (wanted, required) =
         (wants.iter().map(|it| whole(it)).collect(), theirs.images.essential(true));
-    Supply { peer: from, theirs, ours, wanted, required }.run(&to, "peer").await.unwrap()
+    let supply = Supply { peer: from, theirs, ours, wanted, required, pulls_first: true };
+    supply.run(&to, "peer").await.unwrap()
+}
+
+#[tokio::test]
+async fn what_the_peer_has_pulled_is_pulled_by_its_digest_or_else_copied() {
+    let registry = Registry::start();
+    let peer = Containerd::start(&registry);
+    let [etcd, web] = ["etcd", "web"].map(|name| registry.push(name, name).manifest);
+    // The kubelet's pulls leave both names. `web` has only its tag, like an image that was imported.
+    for image in [ETCD, &format!("registry.test/etcd@{etcd}"), "registry.test/web:1"] {
+        peer.run(image);
+    }
+    for name in ["etcd", "web"] {
+        registry.push(name, "moved");
+    }
+    for pulled in [json!([ETCD]), json!([])] {
+        let host = Containerd::start(&registry);
+        let outcome = supply(&peer.script(ETCD), &host.script(""), &["registry.test/web:1"]).await;
+        assert_eq!(outcome.values["pulled"], pulled, "{outcome:?}");
+        let digests = host.sh("ctr -n k8s.io images list | awk '$1 ~ /:1$/ { print $3 }'");
+        assert_eq!(digests, format!("{etcd}\n{web}\n"));
+        registry.clear();
+    }
+}
+
+#[test]
+fn a_compressed_export_fails_with_the_export() {
+    let send = r#"save() { echo layers; [ "$1" = whole ]; }
+        send_compressed whole | gzip -d; send_compressed damaged >/dev/null || echo failed"#;
+    let output = Host::new().run(&[include_str!("send.sh"), send].join("\n"));
+    assert_eq!(String::from_utf8(output.stdout).unwrap(), "layers\nfailed\n");
 }
 
 #[tokio::test]

@@ -17,7 +17,7 @@ pub(super) use adapt::OF_ONE_NODE;
 
 use super::background::{self, BACKGROUND};
 use super::host_script::{HostScript, given};
-use super::peer_copy::{Seen, carry, directories, look, read, write};
+use super::peer_copy::{FILES_AT_ONCE, Seen, carry, directories, look, read, write};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use adapt::{Identity, adapted};
 use async_trait::async_trait;
@@ -33,9 +33,6 @@ use sha2::{Digest as _, Sha256};
 use survey::{Looked, Survey};
 
 pub(super) struct KubeInstall;
-
-/// How many files are copied in parallel: one is fetched while another is sent and a third is synced.
-const FILES_AT_ONCE: usize = 3;
 
 /// Lets the loader find libraries that were copied.
 const REFRESH: &str = "/sbin/ldconfig 2>/dev/null || :";

@@ -2,8 +2,9 @@
 //! that the administrator configured.
 
 use crate::host_script::given;
-use crate::peer_copy::{carry, directories, look, look_at_all, read, write};
+use crate::peer_copy::{FILES_AT_ONCE, carry, directories, look, look_at_all, read, write};
 use crate::{Args, Context, ModuleError, Outcome};
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_model::kube::translation::Translation;
 
@@ -91,9 +92,9 @@ impl Shared {
         let paths: Vec<&str> = brought.iter().map(|(path, _)| *path).collect();
         if !to.check {
             directories(from, to, &paths).await?;
-            for (path, theirs) in &brought {
-                carry((from, path), to, path, theirs).await?;
-            }
+            let copies = brought.iter().map(|(path, seen)| carry((from, path), to, path, seen));
+            let copies: Vec<_> = copies.collect();
+            stream::iter(copies).buffer_unordered(FILES_AT_ONCE).try_collect::<Vec<_>>().await?;
         }
         Ok(paths.into_iter().map(str::to_owned).collect())
     }

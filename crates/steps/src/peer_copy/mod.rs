@@ -18,6 +18,9 @@ use std::collections::BTreeSet;
 
 pub(super) struct PeerCopy;
 
+/// How many files are copied in parallel: one is fetched while another is sent and a third is synced.
+pub(super) const FILES_AT_ONCE: usize = 3;
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("from"),
     Parameter::required("path"),
