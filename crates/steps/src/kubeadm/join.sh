@@ -1,8 +1,21 @@
 # shellcheck shell=sh
 # Runs `kubeadm join`. Standard input: the discovery kubeconfig, a line `---- join`, kubeadm's configuration, and for
 # each patch of ours a line `---- patch POD` and the patch. The module sets directory, limit, and patches: the
-# directory of the operator's own patches, which apply first.
-: inputs "${config_dir-} ${directory-} ${limit-} ${manifest_dir-} ${patches-}"
+# directory of the operator's own patches, which apply first. Requires request.sh.
+: inputs "${config_dir-} ${directory-} ${kubelet_cert_dir-} ${limit-} ${manifest_dir-} ${patches-}"
+
+# From 1.33 on, a control plane's kubelet asks its own API server for its certificate. It doubles its pause after each
+# attempt that comes too early, so it is restarted once that server is ready, if it still has none.
+hurry_kubelet() {
+	while [ ! -e "$kubelet_cert_dir/kubelet-client-current.pem" ] && kill -0 "$1" 2>/dev/null; do
+		if [ -f "$config_dir/bootstrap-kubelet.conf" ] && [ -f "$manifest_dir/kube-apiserver.yaml" ]; then
+			[ -n "${api_key-}" ] || read_identity
+			[ "$(request 3 /readyz -f)" != ok ] || [ -e "$kubelet_cert_dir/kubelet-client-current.pem" ] ||
+				{ systemctl try-restart kubelet.service && return; }
+		fi
+		sleep 0.3 2>/dev/null || sleep 1
+	done
+}
 
 umask 077
 mkdir -p -- "$directory" && cd "$directory" || exit 1
@@ -30,7 +43,11 @@ if [ "$manifest_dir" != "$config_dir/manifests" ] && mkdir -p "$manifest_dir" "$
 fi
 systemctl enable --quiet kubelet.service || exit 1
 # Skip preflight: the software was copied from a working node, and preflight would demand crictl and empty directories.
-timeout -k 10 "$limit" kubeadm join --config join.yaml --skip-phases=preflight >kubeadm.log 2>&1 </dev/null
+timeout -k 10 "$limit" kubeadm join --config join.yaml --skip-phases=preflight >kubeadm.log 2>&1 </dev/null &
+joining=$!
+(hurry_kubelet "$joining") &
+wait "$joining"
 code=$?
+wait
 [ "$code" = 0 ] || cat kubeadm.log >&2
 exit "$code"

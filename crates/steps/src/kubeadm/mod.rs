@@ -24,7 +24,7 @@ use external_ca::Signed;
 use jiff::Timestamp;
 use kubelet::Kubelet;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_clients::kubectl::{self, Kubectl, POLL, Seen, node_name};
+use rrecover_clients::kubectl::{self, Kubectl, Seen, node_name};
 use rrecover_clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
 use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_model::kube::translation::Translation;
@@ -333,7 +333,7 @@ impl Join {
     ) -> Result<(), ModuleError> {
         let script = script_of(&self.layout).set("patches", patches);
         let script = script.set("directory", &self.directory).set("limit", &self.limit.to_string());
-        let script = script.then(include_str!("join.sh"));
+        let script = script.then(rrecover_probe::REQUEST).then(include_str!("join.sh"));
         let deadline = context.deadline.max(Duration::from_secs(self.limit + 30));
         let output =
             script.output_with(context, Input::Bytes(text.into_bytes().into()), deadline).await?;
@@ -421,10 +421,10 @@ impl Join {
         let kubectl = Kubectl::new(&api, args).await?;
         let before = self.heartbeat(&kubectl).await?;
         context.must("starting the kubelet", "systemctl start kubelet.service").await?;
-        let end = Instant::now() + HEARD;
+        let begun = Instant::now();
         // Errors are retried, since the API server may be busy.
         while !matches!(self.heartbeat(&kubectl).await, Ok(last) if last > before) {
-            if Instant::now() + POLL > end {
+            if begun.elapsed() > HEARD {
                 let host = context.connection.host();
                 return Err(ModuleError::Failed(format!(
                     "the kubelet on `{host}` started, but sent no heartbeat within {} s: check \
@@ -432,7 +432,7 @@ impl Join {
                     HEARD.as_secs()
                 )));
             }
-            tokio::time::sleep(POLL).await;
+            etcdctl::pause(begun).await;
         }
         Ok(())
     }
