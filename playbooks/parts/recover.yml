@@ -84,8 +84,8 @@
         data_dir: "{{ cluster.layout[inventory_hostname].data_dir }}"
       timeout: 1800
 
-# 3. Nothing is stopped until the snapshot is verified and a test restore has worked, on the same disk as
-#    the real one.
+# 3. Nothing is stopped until the snapshot is verified and a test restore has worked, next to the data. Step 5
+#    moves its result into place.
 - name: Copy the restore tool
   hosts: >-
     {{ [cluster.etcd.restore.host] if cluster.etcd.restore and cluster.etcd.restore.tool_from else [] }}
@@ -166,11 +166,13 @@
     - name: Restore it to a temporary directory
       etcd_restore:
         trial: true
+        reuse: true
         snapshot: "{{ snapshot }}"
         data_dir: "{{ place.data_dir | default(restore.data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
         name: "{{ restore.name }}"
         peer_url: "{{ restore.peer_url }}"
+        initial_cluster: "{{ restore.initial_cluster }}"
         token: "{{ restore.token }}"
         bump_revision: "{{ restore.bump_revision }}"
         tool: "{{ restore.tool }}"
@@ -260,6 +262,7 @@
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # Without quorum it has no request to finish.
         grace: "{{ 0 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
+        briefly: "{{ cluster.etcd.stacked and inventory_hostname not in cluster.etcd.retire }}"
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
@@ -292,6 +295,7 @@
   tasks:
     - name: Restore the snapshot, then swap it into place
       etcd_restore:
+        reuse: true
         snapshot: "{{ snapshot }}"
         data_dir: "{{ place.data_dir | default(restore.data_dir) }}"
         mount_point: "{{ place.mount_point | default(omit) }}"
@@ -305,6 +309,8 @@
       destructive: true
       undo: rrecover undo
 
+    # etcd ignores these while it has data. kubeadm's manifest of a surviving member keeps them as they are, because
+    # any edit makes it another pod.
     - name: Configure it as a single-member cluster
       etcd_config:
         shown_as: "{{ cluster.layout[inventory_hostname].members_file }}"
@@ -313,7 +319,9 @@
           ETCD_INITIAL_CLUSTER: "{{ restore.initial_cluster }}"
           ETCD_INITIAL_CLUSTER_STATE: existing
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ restore.token }}"
-      when: not restore.at_once and etcd_deployment_type | default('') != 'server'
+      when:
+        - not restore.at_once and etcd_deployment_type | default('') != 'server'
+        - not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.survivor)
       vars: {rr_detail: true}
 
     - name: Start etcd
@@ -322,6 +330,11 @@
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
+        # As kubeadm/restart.yml does on the other hosts.
+        restart_pods: >-
+          {{ ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
+             if cluster.etcd.stacked and cluster.kube.serves_first and inventory_hostname in cluster.kube.restart
+                and not (cluster.kube.etcd_servers or cluster.kube.etcd_overrides) else omit }}
       when: not restore.at_once
       vars: {rr_detail: true}
 

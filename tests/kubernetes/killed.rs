@@ -99,3 +99,36 @@ pub(crate) async fn killed_while_a_cluster_comes_back_from_its_backup_alone(
     };
     lose_all(cluster, bootstrap).await;
 }
+
+/// The kubelet is paused while the data of a stacked etcd is swapped, and the run is resumed at once.
+pub(crate) async fn a_run_that_dies_while_the_kubelet_is_paused_is_resumed(
+    cluster: &mut Rehearsal,
+) {
+    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+    cluster.kubectl("node1", "create secret generic before --from-literal=a=b").await.unwrap();
+    let manifest = "cat /etc/kubernetes/manifests/etcd.yaml";
+    let before = cluster.on("node1", manifest).await;
+    let server = cluster.on("node1", "pgrep -x kube-apiserver").await;
+    cluster.inflict("node2", Fault::Replace).await.unwrap();
+
+    let mut run = start_until_step(cluster, &["recover-control-plane"], "stop-and-disable-etcd");
+    cluster.on("node1", "while pgrep -x etcd; do :; done").await;
+    run.kill().unwrap();
+    run.wait().unwrap();
+    cluster.on("node1", "systemctl is-active kubelet | grep -x activating").await;
+    cluster.here(&["resume"]).exits(0).says("VERIFIED").says("2 of 2 API servers ready");
+    assert_ne!(cluster.on("node1", "pgrep -x kube-apiserver").await, server);
+    assert_eq!(cluster.on("node1", manifest).await, before);
+    cluster.kubectl("node2", "get secret before").await.unwrap();
+}
+
+/// One of two control planes with stacked etcd is new, so quorum is lost.
+pub(crate) async fn killed_while_a_stacked_survivor_is_restored(cluster: &mut Rehearsal) {
+    cluster.kubectl("node1", "create secret generic last --from-literal=a=b").await.unwrap();
+    cluster.inflict("node2", Fault::Replace).await.unwrap();
+    kill_at_every_record(cluster, &["recover-control-plane"]);
+    cluster.wait_ready(&["node1", "node2"]).await.unwrap();
+    cluster.kubectl("node2", "get secret last").await.unwrap();
+    cluster.on("node1", "! ls -d /var/lib/etcd.trial-*").await;
+    cluster.recover(&[]).exits(0).says("no changes needed");
+}

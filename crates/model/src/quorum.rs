@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::decision::Quorum;
-use super::status::{Alarm, ClusterStatus, EtcdHost, Member, MemberView};
+use super::status::{Alarm, ClusterStatus, EtcdHost, HostStatus, Member, MemberView, Unit};
 
 /// The most log entries by which a healthy voter's applied index may trail that of the most advanced member.
 pub const MAX_LAG: u64 = 1000;
@@ -71,12 +71,16 @@ pub fn count(members: &[Member], views: &BTreeMap<u64, &MemberView>, read: bool)
 /// state is unstable if a member has just started or has not yet learned of the leader. It is also unstable if quorum
 /// is unconfirmed, but a member follows a leader or enough members answer to elect one. A diagnosis during that time
 /// could mistake a live cluster for a lost one, or the reverse.
+///
+/// A run that died while it had etcd's pod stopped may also have paused the kubelet, which systemd starts again.
 pub fn unsettled_for(status: &ClusterStatus) -> u64 {
     let etcd = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let starts = |etcd: &EtcdHost| {
         etcd.own_view.is_err() && etcd.running_for.is_some_and(|age| age < ELECTION_SECONDS)
     };
-    let starting = if etcd().any(starts) { ELECTION_SECONDS } else { 0 };
+    let mut kubes = status.hosts.values().filter_map(HostStatus::kube);
+    let is_paused = kubes.any(|kube| kube.facts.etcd_stopped && kube.kubelet == Unit::Activating);
+    let starting = if is_paused || etcd().any(starts) { ELECTION_SECONDS } else { 0 };
     let views: Vec<&MemberView> = etcd()
         .flat_map(|etcd| std::iter::once(&etcd.own_view).chain(etcd.peer_views.values()))
         .filter_map(|view| view.as_ref().ok())

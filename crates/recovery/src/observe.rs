@@ -3,7 +3,7 @@
 use super::last_run::note_resumable;
 use super::records;
 use super::session::Session;
-use super::standstill::{has_moved, is_at_standstill};
+use super::standstill::{has_moved, is_at_standstill, is_leaderless};
 use indexmap::IndexSet;
 use rrecover_base::error::{Failure, Problem};
 use rrecover_model::decision::WantedCluster;
@@ -172,6 +172,7 @@ impl Session {
         loop {
             let begun = Instant::now();
             let mut status = observe_telling(pool, &hosts, &limits, &waits_for, earlier).await;
+            rrecover_steps::note_probe(is_leaderless(&status));
             if earlier.take().is_some_and(|earlier| has_moved(earlier, &status)) {
                 continue;
             }

@@ -10,11 +10,16 @@ const RECENT: i64 = 20;
 /// Whether a probe is recent, members answer, none of them has a leader, and no other run is changing the hosts.
 pub(super) fn is_at_standstill(status: &ClusterStatus) -> bool {
     let is_recent = |at| Timestamp::now().duration_since(at).as_secs() <= RECENT;
-    let etcds = || status.hosts.values().flat_map(|host| &host.etcd);
-    let views = etcds().flat_map(|it| it.peer_views.values().chain([&it.own_view])).flatten();
-    views.map(|view| view.leader).max() == Some(None)
-        && !etcds().any(|it| it.locked)
+    is_leaderless(status)
+        && !status.hosts.values().flat_map(|host| &host.etcd).any(|it| it.locked)
         && status.observed_at.parse().is_ok_and(is_recent)
+}
+
+/// Whether members answer, and none of them has a leader.
+pub(super) fn is_leaderless(status: &ClusterStatus) -> bool {
+    let etcds = status.hosts.values().flat_map(|host| &host.etcd);
+    let views = etcds.flat_map(|it| it.peer_views.values().chain([&it.own_view])).flatten();
+    views.map(|view| view.leader).max() == Some(None)
 }
 
 /// Whether a host or member has come or gone between two probes, or etcd has made progress or was restored.

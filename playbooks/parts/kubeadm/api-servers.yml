@@ -14,7 +14,7 @@
     members: "{{ cluster.kube.etcd_servers | join(',') }}"
     overrides: "{{ cluster.kube.etcd_overrides }}"
     anew: "{{ inventory_hostname in cluster.kube.restart }}"
-    # By restart.yml, so that the API server only has to become ready.
+    # By restart.yml, so that they only have to come up.
     is_restarted: "{{ before_members and not (members or overrides) }}"
   tasks:
     # Its etcd client certificate may have been lost together with the local etcd member.
@@ -43,10 +43,10 @@
              | combine({'etcd-servers-overrides': overrides} if overrides else {}) }}
       timeout: 600
 
-    - name: Restart the controller manager and scheduler
+    - name: Restart the controller manager and scheduler, or wait for them
       static_pod:
         name: "{{ item }}"
-        state: restarted
+        state: "{{ 'started' if is_restarted else 'restarted' }}"
       loop: [kube-controller-manager, kube-scheduler]
       when: anew and not (item == 'kube-controller-manager' and cluster.etcd.is_held is defined)
       timeout: 600

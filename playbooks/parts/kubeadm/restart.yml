@@ -1,5 +1,6 @@
 # An API server needs seconds to start, and so does the restored member, so they start side by side. The old members
-# have stopped, so a new API server can only cache the restored data. api-servers.yml waits until it is ready.
+# have stopped, so a new API server can only cache the restored data. The controllers restart with it, so they never act
+# on what they had cached. api-servers.yml waits for all of them.
 # New arguments are left to that file, which rolls them back if a ready API server fails with them.
 - name: Restart the API servers while etcd starts
   hosts: >-
@@ -17,18 +18,12 @@
         api_host: "{{ cluster.kube.coordinator }}"
       when: inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
 
-    # This clears its restart back-off. Starting etcd's pod has just done the same.
-    - name: Restart the kubelet
-      service:
-        name: kubelet
-        state: restarted
-      when: not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.restore.host)
-      vars: {rr_detail: true}
-
-    - name: Restart the API server
+    # Starting etcd's pod has just done the same on its host.
+    - name: Restart the kubelet and the control plane's pods
       static_pod:
         name: kube-apiserver
         state: restarted
-        graceful: false
+        restart_pods: [kube-controller-manager, kube-scheduler]
         ready: false
+      when: not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.restore.host)
       timeout: 600

@@ -149,6 +149,11 @@ story!(slow runs_are_killed_without_quorum: kubespray(3, 1) =>
     moved::a_cluster_comes_back_that_was_moved_already,
 );
 
+story!(slow runs_are_killed_with_stacked_etcd: kubeadm(2, 0) =>
+    killed::a_run_that_dies_while_the_kubelet_is_paused_is_resumed,
+    killed::killed_while_a_stacked_survivor_is_restored,
+);
+
 story!(slow runs_are_killed_after_a_total_loss: kubespray(2, 1) =>
     killed::killed_while_a_cluster_comes_back_from_its_backup_alone,
     moved::all_hosts_move_to_new_addresses,

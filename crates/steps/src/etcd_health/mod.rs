@@ -1,27 +1,23 @@
 //! `etcd_health`: waits until etcd is healthy or has quorum, or verifies that it has no quorum.
 
+mod no_quorum;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
 mod tests;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, given};
+pub use no_quorum::note_probe;
+
+use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::etcdctl::{self, Etcdctl, ExitWatch, GOOD_POLLS, LISTENER, View, has_peer};
+use rrecover_clients::etcdctl::{self, Etcdctl, ExitWatch, GOOD_POLLS, View, has_peer};
 use std::time::Duration;
 
 pub(super) struct EtcdHealth;
 
 /// The default wait in seconds. An election takes up to three election timeouts; starting a member takes a bit longer.
 const DEADLINE: u64 = 60;
-
-/// A script that prints "none" if etcd has no leader and elects none within a second. It uses a watch, which fails
-/// immediately without a leader, whereas a read would block until its timeout.
-const LEADERLESS: &str = "\
-leaderless() { timeout 2 etcdctl watch rrecover/quorum 2>&1 | grep -q 'etcdserver: no leader'; }
-leaderless && sleep 1 && leaderless && echo none
-";
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("state").one_of(&["healthy", "no_quorum", "quorum"]),
@@ -63,7 +59,7 @@ impl Module for EtcdHealth {
         let wanted = WantedHealth::read(args)?;
         let state = given(args, "state")?.unwrap_or_else(|| "healthy".to_owned());
         if state == "no_quorum" {
-            return no_quorum(context, args, on_host, &etcdctl).await;
+            return no_quorum::check(context, args, on_host, &etcdctl).await;
         }
         let whole = state == "healthy";
         if context.check {
@@ -157,78 +153,6 @@ impl WantedHealth {
         let strange = view.members.iter().find(|one| !self.members.iter().any(|w| is(w, one)));
         strange.map_or(Ok(()), |member| Err(format!("{} is an unexpected member", member.hex_id())))
     }
-}
-
-/// Verifies that etcd has no quorum, right before a step that is unsafe with quorum. Also refuses if etcdctl fails for
-/// an unrelated reason, such as a rejected certificate, because quorum is then unknown.
-async fn no_quorum(
-    context: &Context,
-    args: &Args,
-    on_host: HostScript,
-    etcdctl: &Etcdctl<'_>,
-) -> Result<Outcome, ModuleError> {
-    let listener = on_host
-        .set("endpoint", &given(args, "endpoint")?.unwrap_or_default())
-        .then(LISTENER)
-        .then("! nobody_listens || echo none\n")
-        .output(context)
-        .await?;
-    if listener.success() && listener.stdout_text().trim() == "none" {
-        return Ok(Outcome::ok("etcd is not running: no process listens on its client port"));
-    }
-    let leader = etcdctl.script(LEADERLESS).output(context).await?;
-    if leader.stdout_text().trim() == "none" {
-        return Ok(Outcome::ok("there is no quorum: etcd has no leader"));
-    }
-    // Without `--debug`, etcdctl 3.4 prints the same error for a refused connection and a rejected certificate.
-    let read = etcdctl.call(&["--debug", "get", "rrecover/quorum"]).await?;
-    if read.success() {
-        return Err(ModuleError::Refused {
-            reason: "a linearizable read succeeded: the cluster has quorum again (I-03)".to_owned(),
-            hint: "run the command again to probe the cluster and make a new plan".to_owned(),
-        });
-    }
-    let doubt = match evidence(&read.stderr_text()) {
-        Ok(proof) => return Ok(Outcome::ok(format!("there is no quorum: {proof}"))),
-        Err(doubt) => doubt,
-    };
-    Err(ModuleError::Refused {
-        reason: format!("cannot tell whether there is a quorum: {doubt} (I-03)"),
-        hint:
-            "make `etcdctl` work on the host (check the certificates and endpoint), or stop etcd on the host"
-                .to_owned(),
-    })
-}
-
-/// Interprets a failed linearizable read: `Ok` with the evidence that there is no quorum, or `Err` with the reason why
-/// the failure is inconclusive.
-fn evidence(stderr: &str) -> Result<&'static str, String> {
-    // Error messages that mean etcd is running but rejected this client.
-    const DOUBTS: [&str; 4] = ["x509", "tls: ", "certificate", "auth token"];
-    // Connection errors that mean etcd is down. Any other connection error is inconclusive.
-    const DOWN: [&str; 3] = ["connection refused", "i/o timeout", "context deadline exceeded"];
-    const PROOFS: [(&str, &str); 5] = [
-        ("connection refused", "etcd is not listening"),
-        ("etcdserver: no leader", "etcd has no leader"),
-        ("etcdserver: request timed out", "a linearizable read is not answered in time"),
-        ("Error: context deadline exceeded", "a linearizable read is not answered in time"),
-        // Under load, etcdctl 3.4 reports the timeout as `rpc error: code = Unknown desc = …`.
-        ("desc = context deadline exceeded", "a linearizable read is not answered in time"),
-    ];
-    let has = |line: &str, signs: &[&str]| signs.iter().any(|sign| line.contains(sign));
-    let lines = || stderr.lines().filter(|line| !line.starts_with("ETCDCTL_"));
-    let failed = ["failed to connect", "last connection error"];
-    let doubt =
-        lines().find(|line| has(line, &DOUBTS) || (has(line, &failed) && !has(line, &DOWN)));
-    if let Some(line) = doubt {
-        return Err(line.trim().to_owned());
-    }
-    if !lines().any(|line| has(line, &failed)) && stderr.contains("TransientFailure") {
-        return Err("etcdctl could not connect and does not say why".to_owned());
-    }
-    let proof = PROOFS.iter().find(|(sign, _)| lines().any(|line| line.contains(sign)));
-    let last = || lines().rfind(|line| !line.trim().is_empty()).unwrap_or("etcdctl gave no reason");
-    proof.map(|(_, meaning)| *meaning).ok_or_else(|| last().trim().to_owned())
 }
 
 /// Writes, reads and deletes a key outside Kubernetes' prefix.

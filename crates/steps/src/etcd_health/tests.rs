@@ -111,7 +111,7 @@ fn only_what_tells_of_an_absent_quorum_is_evidence() {
             "grpc: addrConn.createTransport failed to connect to x. Err: {why}\nError: context deadline exceeded\n"
         )
     };
-    let evidence = |text: &str| super::evidence(text).is_ok();
+    let evidence = |text: &str| super::no_quorum::evidence(text).is_ok();
     assert!(evidence(&failed("dial tcp 127.0.0.1:1: connect: connection refused")));
     assert!(evidence("Error: etcdserver: request timed out"));
     assert!(evidence("Error: etcdserver: no leader"));

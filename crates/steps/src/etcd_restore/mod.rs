@@ -1,6 +1,7 @@
 //! `etcd_restore`: restores one member from a snapshot, without ever deleting the old data.
 //!
-//! - `trial: true` verifies on the host that the restore works, before anything is stopped.
+//! - `trial: true` verifies on the host that the restore works, before anything is stopped. With `reuse`, the
+//!   restore takes its result.
 //! - `state: restored` restores next to the data directory, then swaps the old data for the new. It can be resumed.
 //! - `state: aside` only moves aside the old data of a retired or joining host.
 //! - `state: undone` rolls back a restore that the current run made.
@@ -46,6 +47,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("skip_hash_check"),
     Parameter::optional("tool").one_of(RESTORE_TOOLS),
     Parameter::optional("trial"),
+    Parameter::optional("reuse"),
     Parameter::optional("needs_free_bytes"),
     etcdctl::UNIT,
     Parameter::optional("remote_dir"),
@@ -64,11 +66,13 @@ impl Module for EtcdRestore {
             _ => {}
         }
         let Ok(restore) = Restore::read(args) else { return Vec::new() };
-        if args.boolean("trial", false).unwrap_or(false) {
-            let scratch = planned.place("trial");
-            return vec![restore.command(&scratch), format!("rm -r {scratch}")];
+        let (scratch, new) = (planned.place("trial"), planned.new_place());
+        match (args.boolean("trial", false).unwrap_or(false), restore.reuse) {
+            (true, true) => vec![restore.command(&scratch)],
+            (true, false) => vec![restore.command(&scratch), format!("rm -r {scratch}")],
+            (false, true) => vec![format!("mv {scratch} {new}"), planned.aside(), planned.swap()],
+            (false, false) => vec![restore.command(&new), planned.aside(), planned.swap()],
         }
-        vec![restore.command(&planned.new_place()), planned.aside(), planned.swap()]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -170,12 +174,14 @@ struct Restore {
     /// Whether to skip the checksum check. `None` skips it if the snapshot has no checksum, as with a copied database.
     skip_hash_check: Option<bool>,
     tool: String,
+    /// Whether the trial's result becomes the restored data. A distribution's own script always runs again.
+    reuse: bool,
 }
 
 impl Restore {
     fn read(args: &Args) -> Result<Self, ModuleError> {
         let (name, peer_url) = (need(args, "name")?, need(args, "peer_url")?);
-        let token = token(args)?;
+        let (token, tool) = (token(args)?, text_or(args, "tool", "etcdutl")?);
         Ok(Self {
             snapshot: absolute("snapshot", &need(args, "snapshot")?)?,
             initial_cluster: text_or(args, "initial_cluster", &format!("{name}={peer_url}"))?,
@@ -187,7 +193,8 @@ impl Restore {
                 None => None,
                 Some(_) => Some(args.boolean("skip_hash_check", false)?),
             },
-            tool: text_or(args, "tool", "etcdutl")?,
+            reuse: args.boolean("reuse", false)? && Distribution::named(&tool).is_none(),
+            tool,
         })
     }
 
@@ -247,11 +254,13 @@ impl Restore {
                     Some(false) => "no",
                 },
             )
+            .set("remote_dir", &remote_directory(args)?)
             .set("tool", &self.tool)
+            .set("reuse", if self.reuse { "yes" } else { "no" })
             .then(TOOL))
     }
 
-    /// Runs a trial restore. It leaves nothing behind, so it reports no change.
+    /// Runs a trial restore. It leaves at most a temporary directory, so it reports no change.
     async fn try_out(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         if is_in_place(context) {
             return Ok(Outcome::ok("the snapshot is already restored on this host"));
@@ -274,11 +283,11 @@ impl Restore {
         if context.check {
             return Ok(Outcome::changed(format!("would restore {}", self.snapshot)));
         }
-        decided::must_not_be_newer(context, args).await?;
-        let output = self
-            .script(context, args)
-            .await?
-            .set("remote_dir", &remote_directory(args)?)
+        let ((), script) = tokio::try_join!(
+            decided::must_not_be_newer(context, args),
+            self.script(context, args)
+        )?;
+        let output = script
             .set("follows", if args.boolean("follows", false)? { "yes" } else { "no" })
             .then(SHA256)
             .then(RESTORE)

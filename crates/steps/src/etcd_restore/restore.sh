@@ -10,7 +10,7 @@
 #   $record                     done; etcd may have run since, so nothing is changed
 # .complete holds the new cluster's token, which is unique to this restore, and the snapshot's origin.
 : inputs "${aside-} ${bump-} ${data_dir-} ${follows-} ${initial_cluster-} ${inner_log-} ${mounted-} ${parent-}"
-: inputs "${remote_dir-} ${run-} ${snapshot-} ${token-} ${trial-} ${wal_dir-}"
+: inputs "${remote_dir-} ${reuse-} ${run-} ${snapshot-} ${token-} ${trial-} ${wal_dir-}"
 
 record=$remote_dir/restored/$token
 
@@ -18,13 +18,7 @@ record=$remote_dir/restored/$token
 # the data for that, so followers use $trial instead.
 [ "$follows" = no ] || new=$trial
 
-# The lock is tied to a file descriptor, so a tool that outlives this script still holds it.
-mkdir -p "$remote_dir"
-if command -v flock >/dev/null 2>&1; then
-	exec 9>"$remote_dir/restore.lock"
-	# A killed run may have left its restore running on this host: wait for it.
-	flock -w 300 9 || refuse "another restore is running on this host" "wait until that restore has finished"
-fi
+take_lock
 
 # The operator may supply a different snapshot when resuming, so record its checksum. The host's own snapshot is retaken
 # each time, so its checksum would mean nothing.
@@ -140,7 +134,12 @@ else
 		sync_disks "$parent"
 		rm -rf "$new"
 		#@ cleared
-		restore_into "$new"
+		if [ "$reuse" = yes ] && [ "$(cat "$trial/.tested" 2>/dev/null)" = "$(restore_inputs)" ]; then
+			mv "$trial" "$new"
+			rm "$new/.tested"
+		else
+			restore_into "$new"
+		fi
 		#@ restored
 		take_attributes
 		chown -R "$owner" "$new"
@@ -151,6 +150,7 @@ else
 		sync_disks "$parent"
 	fi
 	#@ complete
+	[ "$follows" = yes ] || rm -rf "$trial"
 	# Check again: the restore may have taken a long time.
 	must_be_stopped
 	move_to "$aside"

@@ -1,8 +1,24 @@
 # shellcheck shell=sh
 # restore_into DIRECTORY: restores the snapshot with etcd's tool, and checks the result.
 : inputs "${bump-} ${initial_cluster-} ${name-} ${peer_url-} ${skip_hash_check-} ${snapshot-} ${token-} ${tool-}"
+: inputs "${remote_dir-}"
 
 unset ETCDCTL_ENDPOINTS ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
+
+# The lock is tied to a file descriptor, so a tool that outlives this script still holds it.
+take_lock() {
+	mkdir -p "$remote_dir"
+	command -v flock >/dev/null 2>&1 || return 0
+	exec 9>"$remote_dir/restore.lock"
+	# A killed run may have left its restore running on this host: wait for it.
+	flock -w 300 9 || refuse "another restore is running on this host" "wait until that restore has finished"
+}
+
+# Prints all that a restore's result depends on. A snapshot that was written again has another change time.
+restore_inputs() {
+	stat -L -c '%n %i %s %z' "$snapshot"
+	printf '%s\n' "$name" "$peer_url" "$initial_cluster" "$token" "$bump"
+}
 
 restore_into() {
 	if [ "$tool" != etcdctl ] && [ "$tool" != etcdutl ]; then

@@ -1,8 +1,10 @@
 # shellcheck shell=sh
 # Verifies that the restore will work before anything is stopped: restores the snapshot into a scratch directory on the
-# data's file system, then removes it. Appended to place.sh and tool.sh.
-: inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${snapshot-} ${trial-} ${wal_dir-}"
+# data's file system. Removes it again, unless restore.sh is to reuse it. Appended to place.sh and tool.sh.
+: inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${reuse-} ${snapshot-} ${trial-} ${wal_dir-}"
 
+[ "$reuse" = no ] || take_lock
+rm -rf "$trial"
 log_must_be_movable
 if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
 	free=$(free_bytes "${wal_dir%/*}/")
@@ -16,8 +18,13 @@ free=$(free_bytes "$parent")
 [ "$free" -ge "$needs_free" ] || refuse \
 	"$free bytes are free next to $data_dir, $needs_free are needed" "free some space on that disk"
 
-rm -rf "$trial"
 trap 'rm -rf "$trial"' EXIT
 trap 'exit 1' HUP INT TERM
+tested=$(restore_inputs)
 restore_into "$trial"
+# If the run dies, the next one must still find the space that it needs.
+if [ "$reuse" = yes ] && [ "$(free_bytes "$parent")" -ge "$needs_free" ]; then
+	printf '%s\n' "$tested" >"$trial/.tested"
+	trap - EXIT
+fi
 echo "free $free"

@@ -13,6 +13,7 @@ mod unsafe_settings;
 use super::args::whole_number;
 use super::host_script::HostScript;
 use super::service::Service;
+use super::static_pod::{CONTAINER, RESTART_PODS, restart_pods};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use async_trait::async_trait;
 use futures_util::future::join;
@@ -50,6 +51,8 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
     Parameter::optional("stacked"),
     Parameter::optional("grace"),
+    Parameter::optional("briefly"),
+    RESTART_PODS,
     etcdctl::UNIT,
     etcdctl::MANIFEST_DIR,
 ];
@@ -69,11 +72,12 @@ impl Module for EtcdService {
         // Do not guess the static pod manifest directory: the host's variables may override the default.
         let directory = args.text("manifest_dir").ok().flatten();
         let directory = directory.as_deref().unwrap_or("(the kubelet's manifests)");
-        vec![if is_started(args) {
-            format!("copy etcd.yaml back to {directory}")
-        } else {
-            format!("mv {directory}/etcd.yaml {STOPPED}")
-        }]
+        if !is_started(args) {
+            return vec![format!("mv {directory}/etcd.yaml {STOPPED}")];
+        }
+        let pods = restart_pods(args).ok().flatten();
+        let restart = pods.map(|pods| format!("restart the kubelet, and kill {pods}"));
+        [format!("copy etcd.yaml back to {directory}")].into_iter().chain(restart).collect()
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
@@ -103,7 +107,7 @@ async fn start_or_stop(
     on_host: HostScript,
 ) -> Result<Outcome, ModuleError> {
     let paths = etcdctl::paths(context, args)?;
-    if is_started(args) && !context.check {
+    if is_started(args) && !context.check && paths.deployment != Some(Deployment::Kubeadm) {
         context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
     }
     if Distribution::of_server(unit).is_some() && !is_started(args) {
@@ -126,7 +130,8 @@ async fn start_or_stop(
     // Check both enabled and running: the kubelet may back off for minutes before it starts a pod.
     let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
     let started = is_started(args);
-    if (on, runs) == (started, started) {
+    let pods = restart_pods(args)?.filter(|_| started);
+    if (on, runs) == (started, started) && pods.is_none() {
         return Ok(Outcome::ok("etcd is already in the desired state"));
     }
     let (verb, done, step) =
@@ -138,7 +143,10 @@ async fn start_or_stop(
     let grace = whole_number(args, "grace")?.map(|seconds| seconds.to_string());
     on_host
         .set("grace", &grace.unwrap_or_default())
+        .set("briefly", if args.boolean("briefly", false)? { "yes" } else { "" })
+        .set("restart_pods", &pods.unwrap_or_default())
         .then("set -eu")
+        .then(CONTAINER)
         .then(LISTENER)
         .then(RELABEL)
         .then(SYNC_DISKS)

@@ -4,20 +4,32 @@
 # finish its requests.
 : inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-} ${pod_log_dir-}"
 
-# The kernel truncates process names to 15 characters.
-comm=$(printf '%.15s' "$PROCESS")
-
-# Prints `PID START` for each main process with that name in one of the kubelet's containers.
-mains() {
+# mains_of NAME: prints `PID START` for each main process with that name in one of the kubelet's containers.
+mains_of() {
+	# The kernel truncates process names to 15 characters.
+	comm=${1%"${1#???????????????}"}
 	for found in /proc/[0-9]*; do
 		read -r name 2>/dev/null <"$found/comm" || continue
-		[ "$name" = "$comm" ] || continue
+		[ "$name" = "${comm:-$1}" ] || continue
+		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
+		[ "$1" != kube-controller-manager ] || ! grep -qas kube-controllers "$found/cmdline" || continue
 		grep -qs kubepods "$found/cgroup" || continue
 		# The main process is PID 1 in its own namespace.
 		[ "$(sed -n 's/^NSpid:.*[[:space:]]//p' "$found/status" 2>/dev/null)" = 1 ] || continue
 		start=$(sed 's/.*) //' "$found/stat" 2>/dev/null | cut -d ' ' -f 20)
 		[ -n "$start" ] && printf '%s %s\n' "${found#/proc/}" "$start"
 	done
+}
+
+mains() { mains_of "$PROCESS"; }
+
+# restart_with_kubelet NAMES: restarts the kubelet, which clears its restart back-off, and kills these pods' processes at
+# the same moment. Before a kubelet starts a pod, it waits for any API server that accepts its connection, and one
+# without etcd does not answer. So the old API server must be gone by the time that the new kubelet runs.
+restart_with_kubelet() {
+	running=$(for pod_name in $1; do mains_of "$pod_name" || :; done | cut -d ' ' -f 1)
+	systemctl --no-block restart kubelet >&2 || return
+	for pid in $running; do kill -KILL "$pid" 2>/dev/null || :; done
 }
 
 # Succeeds if a main process started before this file was last written, and so has not read its current contents. Both

@@ -11,7 +11,7 @@ mod tests;
 
 pub(super) use arguments::set as set_arguments;
 
-use super::args::whole_number;
+use super::args::{whole_number, wrong};
 use super::host_script::{HostScript, absolute, given, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
@@ -29,6 +29,9 @@ const READY: &str = include_str!("ready.sh");
 /// The default wait in seconds. The kubelet checks its manifests every twenty seconds, and a pod takes time to start.
 const WAIT: u64 = 120;
 
+/// The static pods that are killed while the kubelet restarts.
+pub(super) const RESTART_PODS: Parameter = Parameter::optional("restart_pods");
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("name"),
     Parameter::optional("state").one_of(&["current", "present", "restarted", "started"]),
@@ -41,6 +44,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("deadline"),
     Parameter::optional("graceful"),
     Parameter::optional("ready"),
+    RESTART_PODS,
     Parameter::optional("remote_dir"),
     rrecover_clients::etcdctl::BIN_DIR,
 ];
@@ -101,6 +105,9 @@ impl Module for StaticPod {
                 }
                 started => started?,
             }
+        } else if let Some(others) = restart_pods(args)? {
+            let all = quote(&format!("{} {others}", pod.process));
+            pod.run(context, &format!("restart_with_kubelet {all} || exit 1")).await?;
         } else {
             pod.run(context, "restart || exit 1").await?;
         }
@@ -126,13 +133,7 @@ struct Manifest {
 
 impl Pod {
     async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
-        let name = args.required_text("name")?;
-        if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
-            return Err(ModuleError::Argument {
-                name: "name".to_owned(),
-                reason: format!("must be a pod's name, not `{name}`"),
-            });
-        }
+        let name = pod_name("name", args.required_text("name")?)?;
         Ok(Self {
             process: text_or(args, "process", &name)?,
             layout: kube_layout(context, args).await?,
@@ -290,6 +291,19 @@ impl Pod {
     fn when_ready(&self, script: HostScript) -> HostScript {
         if self.ready { script.then("api_server_ready") } else { script }
     }
+}
+
+/// Returns the names in `restart_pods`, separated by spaces; `None` if there are none.
+pub(super) fn restart_pods(args: &Args) -> Result<Option<String>, ModuleError> {
+    let names = args.list("restart_pods")?.into_iter().map(|name| pod_name("restart_pods", name));
+    Ok(Some(names.collect::<Result<Vec<_>, _>>()?.join(" ")).filter(|names| !names.is_empty()))
+}
+
+fn pod_name(parameter: &str, name: String) -> Result<String, ModuleError> {
+    if name.is_empty() || !name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-') {
+        return Err(wrong(parameter, format!("must be a pod's name, not `{name}`")));
+    }
+    Ok(name)
 }
 
 /// Returns the arguments that are in `before` but not in `after`, quoted for the shell.
