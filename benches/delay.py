@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Connects standard input and output to a TCP port, and adds latency: a `ProxyCommand` for SSH.
 
-    benches/delay.py HOST PORT MILLISECONDS
+    benches/delay.py HOST PORT MILLISECONDS [MEGABITS]
 
-MILLISECONDS is the round-trip time. Unlike `tc netem`, this needs no support in the kernel.
+MILLISECONDS is the round-trip time, and MEGABITS limits each direction, per second. Unlike `tc netem`, this needs no
+support in the kernel.
 """
 
 import os
@@ -14,13 +15,15 @@ import threading
 import time
 
 
-def forward(source: int, target: int, seconds: float) -> None:
-    """Copies between two file descriptors with this delay, until the source ends."""
+def forward(source: int, target: int, seconds: float, rate: float) -> None:
+    """Copies between two file descriptors with this delay and at most `rate` bytes a second, until the source ends."""
     pending: queue.Queue[tuple[float, bytes]] = queue.Queue(maxsize=1024)
 
     def read() -> None:
+        sent = 0.0
         while data := os.read(source, 1 << 18):
-            pending.put((time.monotonic() + seconds, data))
+            sent = max(sent, time.monotonic()) + len(data) / rate
+            pending.put((sent + seconds, data))
         pending.put((0, b""))
 
     threading.Thread(target=read, daemon=True).start()
@@ -33,13 +36,13 @@ def forward(source: int, target: int, seconds: float) -> None:
             data = data[os.write(target, data) :]
 
 
-def main(host: str, port: str, milliseconds: str) -> None:
+def main(host: str, port: str, milliseconds: str, megabits: str = "inf") -> None:
     """Forwards both directions until one ends."""
     with socket.create_connection((host, int(port))) as server:
         server.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        one_way = int(milliseconds) / 2000
-        threading.Thread(target=forward, args=(0, server.fileno(), one_way), daemon=True).start()
-        forward(server.fileno(), 1, one_way)
+        link = int(milliseconds) / 2000, float(megabits) * 125_000
+        threading.Thread(target=forward, args=(0, server.fileno(), *link), daemon=True).start()
+        forward(server.fileno(), 1, *link)
 
 
 if __name__ == "__main__":

@@ -3,11 +3,12 @@
 
     benches/diagnose.py RRECOVER [RELEASED]
 
-RELEASED is the binary of the last release, with which the CPU time is compared. RRECOVER_ROWS selects the clusters.
+RELEASED is the binary of the last release, with which CPU time and processes are compared. RRECOVER_ROWS selects the clusters.
 """
 
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 import page
@@ -22,7 +23,7 @@ FAULTS = [
     (f"rm {MANIFEST}; {KILL} kube-apiserver", MANIFEST),
     (f"systemctl stop kubelet; {KILL} etcd", "kubelet"),
 ]
-# The CPU time is the mean of this many calls, because the idle cluster's own varies.
+# A cost is the mean of this many calls, because the idle cluster's own varies.
 CALLS = 5
 
 
@@ -39,13 +40,18 @@ def measure(lab: Lab, control_planes: int) -> list[str]:
     return cells
 
 
-def processor(lab: Lab, rrecover: str) -> float:
-    """CPU seconds of one diagnosis on all hosts, minus what the idle cluster uses in the same time."""
-    lab.rrecover, before = Path(rrecover).resolve(), busy()
+def started() -> float:
+    """How many processes and threads this machine has started so far."""
+    return float(Path("/proc/stat").read_text().split("\nprocesses ")[1].split()[0])
+
+
+def cost(lab: Lab, rrecover: str, counter: Callable[[], float]) -> float:
+    """What one diagnosis adds to a counter of all hosts, minus what the idle cluster adds in the same time."""
+    lab.rrecover, before = Path(rrecover).resolve(), counter()
     took = sum(timed(lab.call, "diagnose") for _ in range(CALLS))
-    after = busy()
+    after = counter()
     time.sleep(took)
-    return float(after - before - (busy() - after)) / CALLS
+    return float(after - before - (counter() - after)) / CALLS
 
 
 def main(rrecover: str, released: str = "") -> None:
@@ -55,8 +61,9 @@ def main(rrecover: str, released: str = "") -> None:
             continue
         with up(rrecover, "--flavour", "kubeadm", "--sudo-password", "--control-plane", str(count)) as lab:
             if released and count == 1:
-                pairs = [(processor(lab, released), processor(lab, rrecover)) for _ in range(ROUNDS)]
-                page.compare("healthy: CPU", *zip(*pairs, strict=True))
+                for title, counter in [("healthy: CPU", busy), ("healthy: processes and threads", started)]:
+                    pairs = [[cost(lab, one, counter) for one in (released, rrecover)] for _ in range(ROUNDS)]
+                    page.compare(title, *zip(*pairs, strict=True))
             page.write(name, *measure(lab, count))
 
 

@@ -68,11 +68,11 @@ class Lab:
         """A host's address."""
         return re.search(rf"^Host {host}\b.*\s+HostName (\S+)", (self.work / "lab/ssh_config").read_text(), re.MULTILINE)[1]
 
-    def add_latency(self, milliseconds):
-        """Adds this round-trip time to all SSH connections."""
+    def add_latency(self, milliseconds, megabits="inf"):
+        """Adds this round-trip time to all SSH connections, and limits the bandwidth of each to the bastion."""
         (bastion,) = re.findall(r"Host bastion\s+HostName (\S+)", (self.work / "lab/ssh_config").read_text())
         # The lab rewrites its own files when a host is replaced.
-        self.latency = f"Host bastion {bastion}\n    ProxyCommand {DELAY} %h %p {milliseconds}\n"
+        self.latency = f"Host bastion {bastion}\n    ProxyCommand {DELAY} %h %p {milliseconds} {megabits}\n"
         (self.work / "latency").write_text(self.latency)
 
     def connect_anew(self):

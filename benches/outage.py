@@ -10,7 +10,7 @@ number of runs for each row, and RRECOVER_ROWS selects rows.
 import os
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
 import page
@@ -24,6 +24,9 @@ TWO = ["node2", "node3"]
 OPTIONS = ["--limit", "etcd,kube_control_plane", "-e", "etcd_retries=10"]
 # The rows of each lab, with its options and the milliseconds that are added to SSH's round-trip time.
 LABS = [("stacked etcd", ["--stacked-etcd"], 0), ("external etcd", [], 0), (f"external, {LATENCY} ms", [], LATENCY)]
+# The bandwidth of a VPN, in Mbit/s.
+VPN = 50
+PACKAGED = "one control plane, from packages"
 PEER = "one control plane, beside Kubespray"
 
 
@@ -68,9 +71,9 @@ def measure(lab: Lab, hosts: list[str], recover: Callable[[Lab, list[str]], obje
     return run
 
 
-def ours(lab: Lab, hosts: list[str]) -> Run:
+def ours(lab: Lab, hosts: list[str], options: Sequence[str] = OPTIONS) -> Run:
     """One recovery of these hosts by rrecover."""
-    run = measure(lab, hosts, lambda *_: lab.call("play", "recover-control-plane", "--yes", *OPTIONS))
+    run = measure(lab, hosts, lambda *_: lab.call("play", "recover-control-plane", "--yes", *options))
     print(lab.call("runs", "show", "--timeline"), run, flush=True)
     return run
 
@@ -86,6 +89,14 @@ def compare(name: str, lab: Lab) -> None:
     sides = list(zip(*[(by_hand(lab, TWO), ours(lab, TWO)) for _ in range(ROUNDS)], strict=True))
     for title, field in [("first write", "first_write"), ("end", "total"), ("CPU", "processor")]:
         page.compare(f"{name}: {title}", *([getattr(run, field) for run in side] for side in sides))
+
+
+def from_packages(lab: Lab, *, over_vpn: bool) -> float:
+    """Seconds of one recovery by rrecover in the packaged lab, whose inventory has only kubeadm's groups."""
+    lab.latency = ""
+    if over_vpn:
+        lab.add_latency(LATENCY, VPN)
+    return ours(lab, ["node3"], []).total
 
 
 def theirs(lab: Lab, hosts: list[str]) -> float:
@@ -110,6 +121,10 @@ def main(rrecover: str, kubespray: str) -> None:
                 if latency:
                     lab.add_latency(latency)
                 compare(name, lab)
+    if page.wanted(PACKAGED):
+        with up(rrecover, "--flavour", "packaged", "--sudo-password") as lab:
+            pairs = [[from_packages(lab, over_vpn=slow) for slow in (False, True)] for _ in range(ROUNDS)]
+        page.compare(PACKAGED, *zip(*pairs, strict=True))
     if not page.wanted(PEER):
         return
     if not kubespray:

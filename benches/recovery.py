@@ -107,6 +107,7 @@ def main(rrecover: str) -> None:
         row("one member", recoveries(lab, replace_member, ["node3"]))
         lab.add_latency(LATENCY)
         row(f"two members, {LATENCY} ms", recoveries(lab, restore_members, TWO))
+        row(f"one member, {LATENCY} ms", recoveries(lab, replace_member, ["node3"]))
     if page.wanted(name := f"two members, {LARGE // 1024} GiB"):
         with up(rrecover, "--etcd", "3") as lab:
             lab.fill(LARGE)
