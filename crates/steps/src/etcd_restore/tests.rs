@@ -199,9 +199,12 @@ async fn the_result_of_the_trial_is_reused_unless_its_snapshot_or_token_differs(
     {
         let mut bench = Bench::new("3.5", mounted);
         let token = format!("k8s_etcd-rr-01RUN{token}");
-        bench.restore(json!({"trial": true, "reuse": true, "token": token})).await.unwrap();
         let trial =
             bench.path(if mounted { "var/etcd/trial-01RUN" } else { "var/etcd.trial-01RUN" });
+        let of_dead_run = PathBuf::from(trial.display().to_string().replace("01RUN", "00DEAD"));
+        std::fs::create_dir(&of_dead_run).unwrap();
+        std::fs::write(of_dead_run.join(".tested"), "").unwrap();
+        bench.restore(json!({"trial": true, "reuse": true, "token": token})).await.unwrap();
         // While it is open, no other file can get its inode.
         let tested = std::fs::File::open(trial.join("member/snap/db")).unwrap();
         if rewrites {

@@ -1,9 +1,13 @@
 # shellcheck shell=sh
 # Verifies that the restore will work before anything is stopped: restores the snapshot into a scratch directory on the
 # data's file system. Removes it again, unless restore.sh is to reuse it. Appended to place.sh and tool.sh.
-: inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${reuse-} ${snapshot-} ${trial-} ${wal_dir-}"
+: inputs "${data_dir-} ${inner_log-} ${needs_free-} ${parent-} ${reuse-} ${run-} ${snapshot-} ${trial-} ${wal_dir-}"
 
-[ "$reuse" = no ] || take_lock
+if [ "$reuse" = yes ]; then
+	take_lock
+	# The results that runs kept and did not use, because they died or were refused.
+	for kept in "${trial%"$run"}"*; do [ ! -f "$kept/.tested" ] || rm -rf "$kept"; done
+fi
 rm -rf "$trial"
 log_must_be_movable
 if [ -n "$wal_dir" ] && [ -z "$inner_log" ] && [ -d "${wal_dir%/*}/" ]; then
