@@ -3,7 +3,7 @@
 
     benches/diagnose.py RRECOVER [RELEASED]
 
-RELEASED is the binary of the last release, with which CPU time and processes are compared. RRECOVER_ROWS selects the clusters.
+RELEASED is the binary of the last release, with which the CPU time is compared. RRECOVER_ROWS selects the clusters.
 """
 
 import sys
@@ -61,9 +61,10 @@ def main(rrecover: str, released: str = "") -> None:
             continue
         with up(rrecover, "--flavour", "kubeadm", "--sudo-password", "--control-plane", str(count)) as lab:
             if released and count == 1:
-                for title, counter in [("healthy: CPU", busy), ("healthy: processes and threads", started)]:
-                    pairs = [[cost(lab, one, counter) for one in (released, rrecover)] for _ in range(ROUNDS)]
-                    page.compare(title, *zip(*pairs, strict=True))
+                pairs = [(cost(lab, released, busy), cost(lab, rrecover, busy)) for _ in range(ROUNDS)]
+                page.compare("healthy: CPU", *zip(*pairs, strict=True))
+            if count == 1:
+                page.write("healthy: two hosts", f"{cost(lab, rrecover, started):.0f}")
             page.write(name, *measure(lab, count))
 
 
