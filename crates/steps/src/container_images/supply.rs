@@ -94,7 +94,7 @@ impl Supply {
 
     /// Exports the images that [`Self::run`] will copy, if there are any.
     pub(super) async fn export(&self, to: &Context) -> Result<Option<Archive>, ModuleError> {
-        let pulled = Vec::from_iter(self.pullable().into_keys());
+        let pulled: Vec<String> = self.pullable().into_keys().collect();
         let names: Vec<String> = self.remaining(&pulled).0.into_values().collect();
         if names.is_empty() {
             return Ok(None);
