@@ -123,7 +123,7 @@ def main(rrecover: str, kubespray: str) -> None:
                 compare(name, lab)
     if page.wanted(PACKAGED):
         with up(rrecover, "--flavour", "packaged", "--sudo-password") as lab:
-            pairs = [[from_packages(lab, over_vpn=slow) for slow in (False, True)] for _ in range(ROUNDS)]
+            pairs = [(from_packages(lab, over_vpn=False), from_packages(lab, over_vpn=True)) for _ in range(ROUNDS)]
         page.compare(PACKAGED, *zip(*pairs, strict=True))
     if not page.wanted(PEER):
         return
