@@ -5,7 +5,7 @@
 # binaries are kept in /var/lib/rrecover, because the kubelet would run a copy in its own directory. Docker only starts
 # a container at boot if its restart policy says so.
 : inputs "${deployment-} ${kept_programs-} ${kubelet_unit-} ${manifest-} ${pod-} ${programs-} ${stopped_manifest-}"
-: inputs "${briefly-} ${grace-} ${unit-}"
+: inputs "${briefly-} ${grace-} ${restart_pods-} ${unit-}"
 
 # The service's main process; empty or 0 when there is none.
 etcd_process() {

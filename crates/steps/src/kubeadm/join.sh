@@ -2,7 +2,7 @@
 # Runs `kubeadm join`. Standard input: the discovery kubeconfig, a line `---- join`, kubeadm's configuration, and for
 # each patch of ours a line `---- patch POD` and the patch. The module sets directory, limit, and patches: the
 # directory of the operator's own patches, which apply first. Requires request.sh.
-: inputs "${config_dir-} ${directory-} ${kubelet_cert_dir-} ${limit-} ${manifest_dir-} ${patches-}"
+: inputs "${api_key-} ${config_dir-} ${directory-} ${kubelet_cert_dir-} ${limit-} ${manifest_dir-} ${patches-}"
 
 # From 1.33 on, a control plane's kubelet asks its own API server for its certificate. It doubles its pause after each
 # attempt that comes too early, so it is restarted once that server is ready, if it still has none.
