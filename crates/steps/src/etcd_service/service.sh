@@ -88,7 +88,7 @@ is_stopping() {
 }
 
 # Waits until the pod's etcd has exited, and stops it if the kubelet does not. It is killed $grace seconds after it has
-# begun to stop, by default after the kubelet's grace period. Before that, the kubelet might start it again.
+# begun to stop, by default after the kubelet's grace period. Killed any sooner, it might be restarted by the kubelet.
 wait_for_pod_to_stop() {
 	tries=0 stopping=0
 	while process=$(pod_process) && [ -n "$process" ]; do
