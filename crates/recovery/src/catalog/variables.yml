@@ -129,7 +129,7 @@
       about: Replace hosts that are marked as broken even if their members are healthy.
 
 - title: Salvaging a damaged datastore
-  playbooks: [recover-control-plane]
+  playbooks: [recover-control-plane, recover-single-node]
   variables:
     - name: rr_salvage_base
       value: FILE

@@ -141,6 +141,20 @@ fn every_variable_in_a_playbook_is_declared_for_it() {
 }
 
 #[test]
+fn an_alias_declares_the_variables_of_its_playbook() {
+    let declared = |playbook: &str| -> Vec<String> {
+        Reference::of(playbook).unwrap().variables().map(|variable| variable.name.clone()).collect()
+    };
+    for (alias, playbook) in [
+        ("recover-single-node", "recover-control-plane"),
+        ("deprecate-master", "remove-node"),
+        ("deprecate-node", "remove-node"),
+    ] {
+        assert_eq!(declared(alias), declared(playbook), "{alias}");
+    }
+}
+
+#[test]
 fn every_variable_that_the_program_reads_is_declared() {
     let other_words = "all container db directory docker embedded etcd false host kind kubeadm lb log no off on process salvage salvages scale server snake_case stacked true ungrouped yes";
     let mut missing = literals();
