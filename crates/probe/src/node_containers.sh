@@ -38,7 +38,7 @@ lacks() {
 missing_images() {
 	case $1 in *ErrImage* | *ImagePull*) for image in $pod_images; do lacks lacks_image "$image"; done ;; esac
 	case $1 in *CreatePodSandbox*) ;; *) return 0 ;; esac
-	image=$(printf '%s\n' "$1" | sed -nE '/CreatePodSandbox/ s,.*((sandbox|pulling) image [\\"]*|docker://)([A-Za-z0-9][^\\" ]*[a-z0-9]).*,\3,p' | tail -n 1)
+	image=$(printf '%s\n' "$1" | sed -nE '/CreatePodSandbox/ s,.*((sandbox|pull|pulling) image [\\"]*|docker://)([A-Za-z0-9][^\\" ]*[a-z0-9]).*,\3,p' | tail -n 1)
 	[ -z "$image" ] || lacks lacks_sandbox "$image"
 }
 

@@ -129,6 +129,25 @@ mod tests {
     }
 
     #[test]
+    fn the_sandbox_image_is_found_in_the_error_of_each_runtime() {
+        for error in [
+            r#"failed to get sandbox image \"r.test/pause:3.9\": failed to pull image \"r.test/pause:3.9\": no host"#,
+            r#"failed to pull image \"r.test/pause:3.9\": failed to pull and unpack image: failed to resolve image: no host"#,
+            r#"failed pulling image \"r.test/pause:3.9\": no host"#,
+            "creating pod sandbox: initializing source docker://r.test/pause:3.9: no host",
+        ] {
+            let call = format!(
+                "lacks() {{ echo \"$@\"; }}; missing_images 'CreatePodSandboxError: desc = {error}'"
+            );
+            assert_eq!(
+                output("", "", &call),
+                "lacks_sandbox r.test/pause:3.9\n== end\n",
+                "{error}"
+            );
+        }
+    }
+
+    #[test]
     fn only_stops_in_a_row_and_in_one_sandbox_are_counted() {
         // Each container has its sandbox, and is stopped if a `!` follows.
         let counted = |containers: &str| {
