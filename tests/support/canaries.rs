@@ -28,7 +28,12 @@ pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
         code = if line.starts_with("play") { output.status.code() } else { code };
     }
     all += &said(Command::new("tar").arg("-xzOf").arg(&bundle));
-    all += &said(Command::new("find").arg(&state).args(["-type", "f", "-exec", "cat", "{}", "+"]));
+    // The copies of snapshots are not text.
+    let stored =
+        Command::new("find").arg(&state).args(["-type", "f", "-exec", "cat", "{}", "+"]).output();
+    let stored = stored.unwrap();
+    assert!(stored.status.success());
+    all += &String::from_utf8_lossy(&stored.stdout);
     let before = |at: usize| all.get(at.saturating_sub(200)..at + 8).unwrap_or("canary");
     let leaks: Vec<_> = all.match_indices("canary").map(|(at, _)| before(at)).collect();
     assert_eq!(leaks.first(), None, "{} leaks", leaks.len());
