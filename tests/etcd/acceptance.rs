@@ -66,6 +66,18 @@ fn with_own_peer_certificate(version: &str) -> Cluster {
 }
 
 #[tokio::test]
+async fn a_peer_key_of_another_certificate_is_noticed() {
+    for version in one_version() {
+        let cluster = with_own_peer_certificate(version);
+        let node = &cluster.nodes[2];
+        assert!(etcd(&cluster.observe(Way::Tunnel).await, &node.host).peer_key_matches);
+        let other = Path::new(&cluster.nodes[0].paths.cert_dir).join("member-node1-key.pem");
+        std::fs::copy(other, Path::new(&node.paths.data_dir).with_file_name("peer.key")).unwrap();
+        assert!(!etcd(&cluster.observe(Way::Tunnel).await, &node.host).peer_key_matches);
+    }
+}
+
+#[tokio::test]
 async fn a_certificate_of_another_authority_is_found_while_old_connections_go_on() {
     for version in one_version() {
         let cluster = with_own_peer_certificate(version);

@@ -226,6 +226,10 @@ pub struct EtcdHost {
     /// The result of a new connection from this host's member to each other member, by peer URL.
     #[serde(default)]
     pub peer_answers: IndexMap<String, PeerAnswer>,
+    /// Whether the member's peer key is that of its peer certificate; `false` if either cannot be read.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub peer_key_matches: bool,
     /// The member list served on the peer port, if the host's member runs but does not answer clients.
     #[serde(default)]
     pub peer_list: Option<PeerList>,
@@ -304,6 +308,7 @@ impl Default for EtcdHost {
             own_view: Err("not asked".to_owned()),
             peer_views: IndexMap::new(),
             peer_answers: IndexMap::new(),
+            peer_key_matches: false,
             peer_list: None,
             log_signs: Vec::new(),
             leftovers: Vec::new(),

@@ -6,7 +6,7 @@ use super::exits::{self, ETCD_EXIT, EXITS};
 use super::layout::configuration;
 use super::node::{self, SERVICE};
 use super::sections::{FrameError, Sections};
-use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, script};
+use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, peer_port, script};
 use crate::etcd_json::snapshot_status;
 use indexmap::IndexMap;
 use rrecover_base::redact::Secret;
@@ -139,6 +139,8 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         && !database_damaged
         && !log_signs.contains(&LogSign::DiskBroken);
     let profile = sections.lines("deployment").get(1).filter(|name| !name.is_empty());
+    let clock_offset_ms = clock_offset_ms(&sections, our_ms);
+    let peer_credentials = credentials(&sections, "peer", clock_offset_ms);
     let etcd = EtcdHost {
         deployment: deployment(sections.lines("deployment")),
         manifest: sections.lines("manifest").first().map(ToString::to_string),
@@ -155,6 +157,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
         own_view: Err("not asked".to_owned()),
+        peer_key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
         log_signs,
         leftovers: leftovers(sections.lines("leftovers")),
         restored: history::restored(sections.lines("restored")),
@@ -171,13 +174,12 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         last_run: history::last_run(&sections),
         ..EtcdHost::default()
     };
-    let clock_offset_ms = clock_offset_ms(&sections, our_ms);
     let programs = sections.lines("tools").iter().find_map(|line| line.strip_prefix("in "));
     Ok(Look {
         etcd,
         clock_offset_ms,
         credentials: credentials(&sections, "client", clock_offset_ms),
-        peer_credentials: credentials(&sections, "peer", clock_offset_ms),
+        peer_credentials,
         programs: programs.map(str::to_owned),
         ca_key: sections.lines("ca_key").first().map(ToString::to_string),
         quota: settings.as_ref().map_or(0, quota),

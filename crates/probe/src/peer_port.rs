@@ -111,7 +111,9 @@ fn is_whole(answer: &[u8]) -> bool {
     length.is_some_and(|length| answer.len() - head - 4 >= length)
 }
 
-fn client(credentials: &Credentials) -> Result<ClientConfig, String> {
+/// Returns the TLS configuration for these credentials. Fails if they cannot be parsed, or the key is not the
+/// certificate's.
+pub(super) fn client(credentials: &Credentials) -> Result<ClientConfig, String> {
     let key = PrivateKeyDer::from_pem_slice(credentials.key.expose().as_bytes())
         .map_err(|error| error.to_string())?;
     ClientConfig::builder_with_details(Arc::new(default_provider()), Arc::new(clock(credentials)))
