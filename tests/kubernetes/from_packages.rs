@@ -248,9 +248,9 @@ pub(crate) async fn the_worker_reaches_the_api_without_the_last_old_host(cluster
     cluster.kill("node3").await.unwrap();
     eventually(cluster, "node4", 120, AS_KUBELET).await;
     assert_eq!(holders(cluster, &["node5", "node6"]).await.len(), 1);
-    // etcd may still be electing a leader.
-    let write = "kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout=10s \
-                 label --overwrite configmap witness written=afterwards";
-    eventually(cluster, "node5", 120, write).await;
+    // etcd may still be electing a leader, and HAProxy sends every third connection to node3 until its check has failed.
+    let writes = "for number in $(seq 9); do kubectl --kubeconfig /etc/kubernetes/admin.conf --request-timeout=10s \
+                  label --overwrite configmap witness written=$number || exit; done";
+    eventually(cluster, "node5", 120, writes).await;
     cluster.runs_pod("node5", "afterwards", "node4").await;
 }
