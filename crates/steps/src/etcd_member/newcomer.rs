@@ -11,6 +11,10 @@ use tokio::time::Instant;
 /// How long to wait for a member that makes no progress.
 pub(super) const STILL: Duration = Duration::from_secs(30);
 
+/// How much longer to wait for a kubelet that has not started the pod yet. It first waits for its requests to an API
+/// server without etcd, as the host's own is, to time out.
+const FOR_KUBELET: Duration = Duration::from_secs(90);
+
 /// The assumed rate at which a member reads its database, in bytes per second.
 const READ_RATE: u64 = 50_000_000;
 
@@ -68,11 +72,12 @@ impl Newcomer {
         let value =
             |name: &str| output.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         self.complaint = complaint_in(&output);
-        let now = format!("{progress} {}", value("kilobytes").unwrap_or_default());
+        let awaits_kubelet = value("awaits").is_some();
+        let now = format!("{progress} {awaits_kubelet} {}", value("kilobytes").unwrap_or_default());
+        let limit = self.patience + if awaits_kubelet { FOR_KUBELET } else { self.reading };
         match &self.seen {
-            Some((before, since)) if *before == now => (since.elapsed()
-                >= self.patience + self.reading)
-                .then(|| self.reason(value("state").unwrap_or_default())),
+            Some((before, since)) if *before == now => (since.elapsed() >= limit)
+                .then(|| self.reason(value("state").unwrap_or_default(), limit)),
             _ => {
                 self.seen = Some((now, Instant::now()));
                 None
@@ -107,9 +112,9 @@ impl Newcomer {
         drop(self.on_host.clone().then(STARTING).then(restart).output(&self.host).await);
     }
 
-    fn reason(&self, state: &str) -> String {
+    fn reason(&self, state: &str, waited: Duration) -> String {
         let host = self.host.connection.host();
-        let still = format!("no progress for {} s", (self.patience + self.reading).as_secs());
+        let still = format!("no progress for {} s", waited.as_secs());
         match &self.complaint {
             Some(complaint) => format!("{still}; etcd on {host} logs: {complaint}"),
             None if state == "active" => format!("{still}; etcd is running on {host}"),

@@ -183,6 +183,22 @@ async fn a_member_that_stands_still_is_not_waited_for() {
 }
 
 #[tokio::test]
+async fn a_kubelet_gets_more_time_to_start_the_pod() {
+    let directory = tempfile::tempdir().unwrap();
+    let manifest = "spec:\n  containers:\n  - command:\n    - etcd\n    \
+        - --advertise-client-urls=https://198.51.100.9:2379\n    image: etcd:9.9.9-0\n";
+    std::fs::write(directory.path().join("etcd.yaml"), manifest).unwrap();
+    let Value::Object(args) = json!({"stacked": true, "manifest_dir": directory.path()}) else {
+        panic!("arguments are a map")
+    };
+    let context = context("node1", directory.path());
+    let mut newcomer = Newcomer::on(&context, &Args(args), "node2", Duration::ZERO).await.unwrap();
+    for _ in 0..2 {
+        assert_eq!(newcomer.stands_still("false").await, None);
+    }
+}
+
+#[tokio::test]
 async fn a_learner_that_waits_for_its_own_word_is_restarted_once() {
     let directory = tempfile::tempdir().unwrap();
     let (log, settings) = (directory.path().join("log"), directory.path().join("etcd.env"));
