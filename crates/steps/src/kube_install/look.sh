@@ -24,6 +24,8 @@ while IFS=$tab read -r word value more; do
 	library)
 		case $libraries in *"$tab${value##*/} ("*) continue ;; esac
 		[ -e "$value" ] || printf 'no library\t%s\n' "$value"
+		# A library beside its binary gets its directory with that binary.
+		[ "${value%/*}" != "${more%/*}" ] || [ -d "${value%/*}" ] || continue
 		[ -d "${value%/*}" ] && [ -w "${value%/*}" ] || printf 'no place\t%s\n' "$value"
 		;;
 	deleted) [ ! -e "$value" ] || printf 'surplus\t%s\n' "$value" ;;

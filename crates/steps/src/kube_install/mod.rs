@@ -224,7 +224,10 @@ impl Install<'_> {
                 changes.push(Change::Text(path.clone(), seen.clone(), text));
             }
         }
-        for path in self.survey.missing_libraries(here) {
+        // A library in a directory of binaries is listed as one of them too.
+        let binaries = self.survey.values("program");
+        let libraries = self.survey.missing_libraries(here).into_iter();
+        for path in libraries.filter(|path| !binaries.iter().any(|it| it == path)) {
             changes.extend(
                 look(self.peer, path).await?.map(|seen| Change::Copy(path.to_owned(), seen)),
             );

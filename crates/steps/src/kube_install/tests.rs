@@ -102,6 +102,24 @@ async fn only_the_libraries_and_tools_that_a_host_lacks_come_from_the_backup() {
 }
 
 #[tokio::test]
+async fn a_library_needs_an_existing_directory_unless_that_is_its_binarys() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = directory.path().display();
+    let install = async |place: &str| {
+        let list = format!(
+            "program\t{at}/crio/conmon\nlibrary\t{at}/{place}/libsaved.so.1\t{at}/crio/conmon\n"
+        );
+        let files = format!("mkdir -p .{at}/{place} && echo saved >.{at}/{place}/libsaved.so.1");
+        let args = json!({"archive": archive(directory.path(), &list, &files)});
+        task(&context("node1", directory.path()), "kube_install", args).await
+    };
+    let error = install("lib64").await.unwrap_err().to_string();
+    assert!(error.contains("lib64/libsaved.so.1 is missing"), "{error}");
+    install("crio").await.unwrap();
+    assert_eq!(shell(directory.path(), "cat crio/libsaved.so.1"), "saved\n");
+}
+
+#[tokio::test]
 async fn a_configuration_file_that_the_peer_has_deleted_is_moved_aside() {
     let directory = tempfile::tempdir().unwrap();
     let (path, state) = (directory.path().join("config.toml"), directory.path().join("state"));
