@@ -11,8 +11,8 @@ use tokio::time::Instant;
 /// How long to wait for a member that makes no progress.
 pub(super) const STILL: Duration = Duration::from_secs(30);
 
-/// How much longer to wait for a kubelet that has not started the pod yet. It first waits for its requests to an API
-/// server without etcd, as the host's own is, to time out.
+/// How much longer to wait for a kubelet that has not started the pod yet. The host's API server hangs without its
+/// etcd, and the kubelet starts no pod until its requests to that server have timed out.
 const FOR_KUBELET: Duration = Duration::from_secs(90);
 
 /// The assumed rate at which a member reads its database, in bytes per second.
