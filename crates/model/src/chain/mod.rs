@@ -24,6 +24,7 @@ mod own_state;
 mod pods;
 mod progress;
 mod reference;
+mod reloaded;
 mod repair;
 mod server;
 mod services;

@@ -4,14 +4,14 @@ use super::finding::{Link, Pod};
 use super::messages::summaries;
 use super::pods::started;
 use super::services::{JUST_STARTED, is_absent};
-use super::{Broken, Chain, Host, Node, stale};
+use super::{Broken, Chain, Host, Node, reloaded, stale};
 use crate::etcd_view::EtcdView;
 use crate::kube::adapt::{file_name, is_pem};
 use crate::kube::facts::{NodeFacts, PodManifest, Service};
 use crate::kube::status::ROUNDED;
 use crate::kube_view::KubeView;
 use crate::paths::Deployment;
-use crate::status::{HostStatus, PeerAnswer, Unit};
+use crate::status::{HostStatus, Unit};
 use indexmap::IndexSet;
 
 /// The kernel's list of swap devices. The kubelet reads it only when it starts.
@@ -153,31 +153,11 @@ impl Node<'_> {
             return IndexSet::new();
         };
         let inputs = facts.manifests_of(pod.name()).flat_map(PodManifest::inputs_on_host);
-        let in_use = if pod == Pod::Etcd { self.reloaded_by_etcd() } else { Vec::new() };
+        let in_use = if pod == Pod::Etcd { reloaded::by_etcd(self, at) } else { Vec::new() };
         let changed = inputs.filter(|path| {
             facts.damaged.contains_key(path)
                 || (!in_use.contains(path) && self.host.has_changed(facts, path, at))
         });
         changed.chain(stale::token_keys(self).filter(|_| pod == Pod::ApiServer)).collect()
-    }
-
-    /// Returns the certificates and keys that a working etcd is known to start with. It reads them for each handshake,
-    /// so a renewal needs no restart. The probe's own connection proves the server's pair, but not the peer's.
-    fn reloaded_by_etcd(&self) -> Vec<String> {
-        let has_peer_pair = self.host.status.and_then(|it| it.etcd.as_ref()).is_some_and(|etcd| {
-            etcd.peer_key_matches
-                && etcd.peer_answers.values().all(|it| *it == PeerAnswer::Accepted)
-        });
-        let is_proven = |flag: &str| match flag {
-            "cert-file" | "key-file" => true,
-            "peer-cert-file" | "peer-key-file" => has_peer_pair,
-            _ => false,
-        };
-        let manifests = self.kube.facts.manifests_of(Pod::Etcd.name());
-        manifests
-            .flat_map(|pod| {
-                pod.inputs().filter(|it| is_proven(it.0)).filter_map(|(_, path)| pod.on_host(path))
-            })
-            .collect()
     }
 }

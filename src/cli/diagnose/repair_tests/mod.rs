@@ -1,6 +1,7 @@
 //! Tests what `--yes` does to clusters that have a past.
 
 mod crashed;
+mod renewed;
 mod scene;
 mod verified;
 
@@ -20,21 +21,6 @@ fn with_lines(pod: &str, lines: &str) -> String {
 
 fn etcd_on(directory: &str) -> String {
     healthy("etcd").replace(" path: /var/lib/etcd", &format!(" path: {directory}"))
-}
-
-#[test]
-fn a_rollback_needs_no_name_for_renewed_certificates_that_etcd_uses() {
-    let refusal = |file: &str, peer_key_matches: bool| {
-        let mut scene = Scene::of("nothing");
-        let later = scene.facts().now + 60;
-        scene.facts().changed.insert(format!("/etc/kubernetes/pki/etcd/{file}"), later);
-        scene.status.hosts["node1"].etcd.as_mut().unwrap().peer_key_matches = peer_key_matches;
-        scene.refusal_of_a_rollback()
-    };
-    assert_eq!(refusal("server.crt", false), None);
-    assert_eq!(refusal("peer.key", true), None);
-    assert_eq!(refusal("peer.key", false).as_deref(), Some("I-33"));
-    assert_eq!(refusal("ca.crt", true).as_deref(), Some("I-33"));
 }
 
 fn lost(pod: &str) -> Scene {

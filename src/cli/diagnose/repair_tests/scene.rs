@@ -4,7 +4,7 @@ use super::super::sweep_tests::recorded;
 use rrecover_formats::kube_object::encryption_key;
 use rrecover_model::chain::records;
 use rrecover_model::decide;
-use rrecover_model::decision::{HostRepair, SnapshotFile, WantedCluster};
+use rrecover_model::decision::{HostRepair, Refusal, SnapshotFile, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{Exit, NodeFacts, PodManifest};
 use rrecover_model::kube::last_ran::{
@@ -107,11 +107,11 @@ impl Scene {
         all.map(|what| what.replace(&format!("{MANIFESTS}/"), "")).collect()
     }
 
-    /// Returns the rule that refuses `restore-cluster-state --yes`.
-    pub(super) fn refusal_of_a_rollback(&self) -> Option<String> {
+    /// Returns the refusal of `restore-cluster-state --yes`.
+    pub(super) fn refusal_of_a_rollback(&self) -> Option<Refusal> {
         let snapshot = Some(SnapshotFile { has_digest: true, ..SnapshotFile::default() });
         let wanted = WantedCluster { goal: Goal::RollBack, snapshot, ..self.wanted.clone() };
-        decide(&wanted, &self.status).err().map(|it| it.rule)
+        decide(&wanted, &self.status).err().map(|it| *it)
     }
 
     /// Returns the first repair that the prompt would offer.
