@@ -24,9 +24,11 @@ while IFS=$tab read -r word value more; do
 	library)
 		case $libraries in *"$tab${value##*/} ("*) continue ;; esac
 		[ -e "$value" ] || printf 'no library\t%s\n' "$value"
-		# A library beside its binary gets its directory with that binary.
-		[ "${value%/*}" != "${more%/*}" ] || [ -d "${value%/*}" ] || continue
-		[ -d "${value%/*}" ] && [ -w "${value%/*}" ] || printf 'no place\t%s\n' "$value"
+		# A path that starts with the binary's directory, as bin/../lib does, is found wherever that binary is.
+		# Its directory is then created.
+		place=${value%/*}
+		case $value in "${more%/*}"/*) until [ -e "$place/" ]; do place=${place%/*}; done ;; esac
+		[ -d "$place/" ] && [ -w "$place/" ] || printf 'no place\t%s\n' "$value"
 		;;
 	deleted) [ ! -e "$value" ] || printf 'surplus\t%s\n' "$value" ;;
 	directory) [ -d "$value" ] || printf 'no directory\t%s\n' "$value" ;;

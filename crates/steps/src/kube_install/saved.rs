@@ -12,7 +12,7 @@ use rrecover_model::script::PREAMBLE;
 use rrecover_probe::SAVED_PARTS;
 use rrecover_ssh::{Input, files, quote};
 use std::io::{self, Read as _};
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 
 /// Installs what the list in a local archive of binaries names. An archive without a list changes nothing.
 pub(super) async fn install(
@@ -81,12 +81,20 @@ async fn add(context: &Context, path: &str, bytes: Vec<u8>, mode: u32) -> Result
 
 /// Returns the content and mode of a file in a tar archive, following a hard link; `None` if there is no such file.
 fn entry(archive: &str, name: &str) -> io::Result<Option<(Vec<u8>, u32)>> {
+    // A library's path can contain `..`, which the names in an archive do not.
+    let mut path = PathBuf::new();
+    for part in Path::new(name).components() {
+        match part {
+            Component::ParentDir => drop(path.pop()),
+            _ => path.push(part),
+        }
+    }
     for found in tar::Archive::new(std::fs::File::open(archive)?).entries_with_seek()? {
         let mut found = found?;
-        if found.path()? != Path::new(name) {
+        if found.path()? != path {
             continue;
         }
-        if let Some(target) = found.link_name()?.filter(|target| target != Path::new(name)) {
+        if let Some(target) = found.link_name()?.filter(|target| *target != path) {
             return entry(archive, &target.to_string_lossy());
         }
         let mut bytes = Vec::new();

@@ -118,7 +118,7 @@ pub(super) struct Looked {
     pub(super) read_only: Vec<String>,
     /// The listed libraries that are missing.
     pub(super) libraries: BTreeSet<String>,
-    /// The listed libraries whose directory is read-only, or is missing and not their binary's.
+    /// The listed libraries whose directory is read-only, or is missing and not relative to their binary's.
     pub(super) misplaced: BTreeSet<String>,
     /// The version of glibc; empty if the host has another C library.
     pub(super) glibc: String,

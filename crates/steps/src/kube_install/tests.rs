@@ -102,7 +102,7 @@ async fn only_the_libraries_and_tools_that_a_host_lacks_come_from_the_backup() {
 }
 
 #[tokio::test]
-async fn a_library_needs_an_existing_directory_unless_that_is_its_binarys() {
+async fn a_library_needs_an_existing_directory_unless_it_is_relative_to_its_binary() {
     let directory = tempfile::tempdir().unwrap();
     let at = directory.path().display();
     let install = async |place: &str| {
@@ -115,8 +115,10 @@ async fn a_library_needs_an_existing_directory_unless_that_is_its_binarys() {
     };
     let error = install("lib64").await.unwrap_err().to_string();
     assert!(error.contains("lib64/libsaved.so.1 is missing"), "{error}");
-    install("crio").await.unwrap();
-    assert_eq!(shell(directory.path(), "cat crio/libsaved.so.1"), "saved\n");
+    for place in ["crio", "crio/private", "crio/../lib"] {
+        install(place).await.unwrap();
+        assert_eq!(shell(directory.path(), &format!("cat {place}/libsaved.so.1")), "saved\n");
+    }
 }
 
 #[tokio::test]
