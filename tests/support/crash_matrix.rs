@@ -153,9 +153,12 @@ impl CrashMatrix {
     }
 }
 
-/// The number in `RRECOVER_KILL_SEED`, if it is set.
+/// The number in `RRECOVER_KILL_SEED`, if it is set and not empty.
 fn seed() -> Option<usize> {
-    std::env::var("RRECOVER_KILL_SEED").ok().map(|seed| seed.parse().unwrap())
+    std::env::var("RRECOVER_KILL_SEED")
+        .ok()
+        .filter(|it| !it.is_empty())
+        .map(|it| it.parse().unwrap())
 }
 
 /// One pass alone, where a cluster takes too long to make anew.
