@@ -1,10 +1,17 @@
 //! k3s: its servers run etcd themselves, and the inventory is k3s-ansible's.
 
+use super::cut_off::start_until_step;
+use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, one_survives};
 use rrecover::lab::{Fault, Layout, Spec};
 
-slow!(servers_of_k3s_come_back, all_servers_of_k3s_are_lost, of_two_servers_of_k3s_one_leaves);
+slow!(
+    servers_of_k3s_come_back,
+    all_servers_of_k3s_are_lost,
+    of_two_servers_of_k3s_one_leaves,
+    a_reset_that_outlives_its_run_is_waited_for
+);
 
 /// The server says that it has started once its API server is ready.
 pub(crate) const KUBECTL: &str = "systemctl start k3s && k3s kubectl";
@@ -77,6 +84,30 @@ async fn servers_of_k3s_come_back() {
     lab.exec("node2", aside).await.unwrap();
     lab.recover(&["-e", "rr_fence_confirmed=node1,node3"]).exits(0).says("VERIFIED");
     lab.assert_keys("node2").await;
+}
+
+/// Delays the server's start for a reset by 40 s.
+const SLOW_RESET: &str = r#"mkdir -p /etc/systemd/system/k3s.service.d
+cat >/etc/systemd/system/k3s.service.d/slow.conf <<'END'
+[Service]
+ExecStartPre=/bin/sh -c "if grep -qs cluster-reset /run/systemd/system/k3s.service.d/* && mkdir /run/delayed; then sleep 40; fi"
+END"#;
+
+async fn a_reset_that_outlives_its_run_is_waited_for() {
+    let spec = Spec { etcd: 2, layout: Layout::K3s, ..Spec::new("") };
+    let lab = Rehearsal::with("k3s-orphan", spec).await;
+    lab.exec("node2", &format!("{KUBECTL} create configmap kept")).await.unwrap();
+    lab.kill("node1").await.unwrap();
+    lab.exec("node2", SLOW_RESET).await.unwrap();
+    let play = [RECOVER, "-e", "rr_fence_confirmed=node1"];
+    let mut run = start_until_step(&lab, &play, "reset-its-etcd");
+    lab.exec("node2", "until [ -e /run/delayed ]; do sleep 0.2; done").await.unwrap();
+    run.kill().unwrap();
+    run.wait().unwrap();
+    let resumed = lab.here(&["resume", "--yes"]);
+    resumed.exits(0).says("reset or join of a server is still running on node2").says("VERIFIED");
+    assert_eq!(lab.members("node2").await.len(), 1);
+    lab.exec("node2", &format!("{KUBECTL} get configmap kept")).await.unwrap();
 }
 
 async fn all_servers_of_k3s_are_lost() {

@@ -253,6 +253,10 @@ pub struct EtcdHost {
     /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
     #[serde(default)]
     pub told_operator: bool,
+    /// Whether a run's script that resets or joins a k3s, RKE2 or k0s server is running.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_starting_server: bool,
     /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
     #[serde(default)]
     pub moved: IndexMap<String, String>,
@@ -317,6 +321,7 @@ impl Default for EtcdHost {
             locked: false,
             recovered_by: None,
             told_operator: false,
+            is_starting_server: false,
             moved: IndexMap::new(),
             stored_members: None,
             certificates: Vec::new(),

@@ -167,6 +167,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         served_other_data: sections.get("served_other_data").is_some(),
         slow_disk: log::slow_disk(&sections.lines("slow").concat()),
         told_operator: sections.get("told").is_some(),
+        is_starting_server: sections.get("server_start").is_some(),
         moved: moved(sections.lines("moved")),
         certificates: certificates::read(sections.lines("certificates")).0,
         copies: if is_usable { Vec::new() } else { history::copies(sections.lines("copies")) },

@@ -189,6 +189,7 @@ file "/var/lib/rrecover/undone$suffix"
 
 # The transient timer disappears once it has fired.
 if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
+if [ -r /run/rrecover-server.lock ] && ! flock -sn /run/rrecover-server.lock true; then section server_start; fi
 
 # The latest restore on this host: its token, time, source, initial members and revision bump. The bump is printed only
 # if the restored snapshot still exists, because it is meaningless without it.

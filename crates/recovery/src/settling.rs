@@ -6,17 +6,44 @@ use rrecover_base::error::Failure;
 use rrecover_model::chain::maybe_off;
 use rrecover_model::decide;
 use rrecover_model::decision::WantedCluster;
-use rrecover_model::kube::status::KubeHost;
 use rrecover_model::kube_view::{LONGEST_PAUSE, apis_to_come};
-use rrecover_model::status::ClusterStatus;
+use rrecover_model::status::{ClusterStatus, HostStatus};
 use rrecover_playbook::playbook::Playbook;
 use rrecover_ssh::Pool;
 
 /// The decision rules that refuse to act while no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
 
-/// The maximum duration of `kubeadm join` in seconds, unless a playbook sets a longer timeout.
-const JOINING: u32 = 600;
+/// A command that continues on a host when its run is killed.
+struct Orphan {
+    name: &'static str,
+    /// Its maximum duration in seconds, unless a playbook sets a longer timeout.
+    seconds: u32,
+    runs_on: fn(&HostStatus) -> bool,
+}
+
+const ORPHANS: [Orphan; 2] = [
+    Orphan {
+        name: "`kubeadm join`",
+        seconds: 600,
+        runs_on: |host| {
+            host.kube().is_some_and(|kube| kube.joining && kube.processes.contains_key("kubeadm"))
+        },
+    },
+    // During a reset, etcd answers as a healthy cluster of one member, and then exits.
+    Orphan {
+        name: "reset or join of a server",
+        seconds: 1800,
+        runs_on: |host| host.etcd.as_ref().is_some_and(|etcd| etcd.is_starting_server),
+    },
+];
+
+impl Orphan {
+    fn hosts<'a>(&self, status: &'a ClusterStatus) -> Vec<&'a str> {
+        let hosts = status.hosts.iter().filter(|(_, host)| (self.runs_on)(host));
+        hosts.map(|(name, _)| name.as_str()).collect()
+    }
+}
 
 impl Run {
     /// Runs the first probe. If a host is unreachable but its node is still ready, waits for Kubernetes to update the
@@ -27,7 +54,7 @@ impl Run {
         wanted: &mut WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         self.operator.busy("Probing the hosts");
-        let mut status = self.look_after_joins(pool, wanted).await?;
+        let mut status = self.look_after_orphans(pool, wanted).await?;
         wanted.adopt_schemes(&status);
         self.session.adopt_layouts(wanted, &status);
         self.check_origin(wanted, &status)?;
@@ -56,25 +83,25 @@ impl Run {
         self.session.observe_until(pool, wanted, MISSED, known).await
     }
 
-    /// Waits for another run's `kubeadm join` to exit, then probes. Only then is it clear whether a node needs a reset.
-    async fn look_after_joins(
+    /// Waits for another run's command to exit, then probes. Only then is it clear what that command has left to do.
+    async fn look_after_orphans(
         &self,
         pool: &Pool,
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         let status = self.session.observe(pool, wanted).await?;
-        let hosts = still_joining(&status);
-        if hosts.is_empty() {
+        let Some(orphan) = ORPHANS.iter().find(|it| !it.hosts(&status).is_empty()) else {
             return Ok(status);
-        }
+        };
         self.notice(&format!(
-            "another run's `kubeadm join` is still running on {}: waiting up to {} for it to exit",
-            hosts.join(", "),
-            minutes(JOINING)
+            "another run's {} is still running on {}: waiting up to {} for it to exit",
+            orphan.name,
+            orphan.hosts(&status).join(", "),
+            minutes(orphan.seconds)
         ));
-        let ended = |status: &ClusterStatus| still_joining(status).is_empty();
-        self.session.observe_until(pool, wanted, JOINING, ended).await?;
-        // Probes again: the other hosts may have been probed just before kubeadm exited.
+        let ended = |status: &ClusterStatus| orphan.hosts(status).is_empty();
+        self.session.observe_until(pool, wanted, orphan.seconds, ended).await?;
+        // Probes again: the other hosts may have been probed just before it exited.
         self.session.observe(pool, wanted).await
     }
 
@@ -103,12 +130,6 @@ impl Run {
         *status = self.session.observe_until(pool, wanted, LONGEST_PAUSE, ready).await?;
         Ok(())
     }
-}
-
-fn still_joining(status: &ClusterStatus) -> Vec<&str> {
-    let joins = |kube: &KubeHost| kube.joining && kube.processes.contains_key("kubeadm");
-    let hosts = status.hosts.iter().filter(|(_, host)| host.kube().is_some_and(joins));
-    hosts.map(|(name, _)| name.as_str()).collect()
 }
 
 fn minutes(seconds: u32) -> String {

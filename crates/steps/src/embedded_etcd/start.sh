@@ -97,6 +97,13 @@ record() {
 	printf '%s\n' "$data_dir" "$from" >"/var/lib/rrecover/restored/embedded-rr-$run"
 }
 
+# This script outlives a run that is killed. The next run's probe sees the lock, and that run waits.
+if command -v flock >/dev/null 2>&1; then
+	(umask 077 && : >>/run/rrecover-server.lock)
+	exec 9>>/run/rrecover-server.lock
+	flock -w 60 9 || refuse "another run is still resetting or starting $unit" 'wait until it has finished, then try again'
+fi
+
 forget
 locate_server "$unit" || :
 # Before it starts etcd, a server with static pods may take five minutes to remove old ones, and then imports their images.
