@@ -253,7 +253,7 @@ pub struct EtcdHost {
     /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
     #[serde(default)]
     pub told_operator: bool,
-    /// Whether a run's script that resets or joins a k3s, RKE2 or k0s server is running.
+    /// Whether a run's reset or join of a k3s, RKE2 or k0s server is in progress.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_starting_server: bool,

@@ -189,7 +189,14 @@ file "/var/lib/rrecover/undone$suffix"
 
 # The transient timer disappears once it has fired.
 if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
-if [ -r /run/rrecover-server.lock ] && ! flock -sn /run/rrecover-server.lock true; then section server_start; fi
+# A reset is systemd's job, and continues even if the script that holds the lock is killed.
+if [ -r /run/rrecover-server.lock ]; then
+	if ! flock -sn /run/rrecover-server.lock true; then
+		section server_start
+	elif [ "${state#*=activating}" != "$state" ] && grep -qs -e --cluster-reset "/run/systemd/system/$unit.service.d/rrecover.conf"; then
+		section server_start
+	fi
+fi
 
 # The latest restore on this host: its token, time, source, initial members and revision bump. The bump is printed only
 # if the restored snapshot still exists, because it is meaningless without it.

@@ -2,7 +2,7 @@
 
 use super::observe::MISSED;
 use super::run::Run;
-use rrecover_base::error::Failure;
+use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::maybe_off;
 use rrecover_model::decide;
 use rrecover_model::decision::WantedCluster;
@@ -22,21 +22,19 @@ struct Orphan {
     runs_on: fn(&HostStatus) -> bool,
 }
 
-const ORPHANS: [Orphan; 2] = [
-    Orphan {
-        name: "`kubeadm join`",
-        seconds: 600,
-        runs_on: |host| {
-            host.kube().is_some_and(|kube| kube.joining && kube.processes.contains_key("kubeadm"))
-        },
+const KUBEADM_JOIN: Orphan = Orphan {
+    name: "`kubeadm join`",
+    seconds: 600,
+    runs_on: |host| {
+        host.kube().is_some_and(|kube| kube.joining && kube.processes.contains_key("kubeadm"))
     },
-    // During a reset, etcd answers as a healthy cluster of one member, and then exits.
-    Orphan {
-        name: "reset or join of a server",
-        seconds: 1800,
-        runs_on: |host| host.etcd.as_ref().is_some_and(|etcd| etcd.is_starting_server),
-    },
-];
+};
+
+const SERVER_START: Orphan = Orphan {
+    name: "reset or join of a server",
+    seconds: 1800,
+    runs_on: |host| host.etcd.as_ref().is_some_and(|etcd| etcd.is_starting_server),
+};
 
 impl Orphan {
     fn hosts<'a>(&self, status: &'a ClusterStatus) -> Vec<&'a str> {
@@ -90,7 +88,9 @@ impl Run {
         wanted: &WantedCluster,
     ) -> Result<ClusterStatus, Failure> {
         let status = self.session.observe(pool, wanted).await?;
-        let Some(orphan) = ORPHANS.iter().find(|it| !it.hosts(&status).is_empty()) else {
+        let Some(orphan) =
+            [KUBEADM_JOIN, SERVER_START].into_iter().find(|it| !it.hosts(&status).is_empty())
+        else {
             return Ok(status);
         };
         self.notice(&format!(
@@ -102,7 +102,9 @@ impl Run {
         let ended = |status: &ClusterStatus| orphan.hosts(status).is_empty();
         self.session.observe_until(pool, wanted, orphan.seconds, ended).await?;
         // Probes again: the other hosts may have been probed just before it exited.
-        self.session.observe(pool, wanted).await
+        let status = self.session.observe(pool, wanted).await?;
+        refuse_during_server_start(&status)?;
+        Ok(status)
     }
 
     /// Waits for an API server that may still be starting, if no decision is possible without one.
@@ -130,6 +132,18 @@ impl Run {
         *status = self.session.observe_until(pool, wanted, LONGEST_PAUSE, ready).await?;
         Ok(())
     }
+}
+
+/// Fails while another run resets or joins a server. During a reset, etcd answers as a healthy cluster of one member,
+/// and then exits.
+fn refuse_during_server_start(status: &ClusterStatus) -> Result<(), Failure> {
+    let hosts = SERVER_START.hosts(status).join(", ");
+    if hosts.is_empty() {
+        return Ok(());
+    }
+    let message = format!("another run's {} is still running on {hosts}", SERVER_START.name);
+    Err(Failure::new(Kind::Refused, message)
+        .hint("nothing was changed; run the same command again when that has finished"))
 }
 
 fn minutes(seconds: u32) -> String {
