@@ -7,8 +7,10 @@ use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
 use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
+use crate::distribution::Distribution;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::KubeDecision;
+use crate::replica::newest_restore;
 use crate::words::listed;
 
 /// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if etcd is not embedded.
@@ -19,6 +21,16 @@ pub(super) fn restore(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, Ref
 /// Returns a plan that changes nothing yet.
 pub(super) fn unchanged(view: &EtcdView<'_>) -> EmbeddedEtcd {
     EmbeddedEtcd { without_etcd: view.status.servers_without_etcd(), ..EmbeddedEtcd::default() }
+}
+
+/// Names the steps after a reset that an interrupted run may have left out. No probe shows whether they have run.
+pub(super) fn warn_of_interrupted_reset(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
+    let interrupted = view.wanted.interrupted_run.as_deref();
+    let has_reset = interrupted.is_some() && interrupted == newest_restore(view.status);
+    let resets = matches!(view.distribution, Distribution::K3s | Distribution::Rke2);
+    if resets && has_reset && draft.action != Action::Restore {
+        draft.warn("the interrupted run has reset etcd, and this run does not repeat the steps after that: once the API is ready, restart the agents, and start any stopped server without etcd");
+    }
 }
 
 fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

@@ -106,6 +106,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             if view.operated() {
                 operator::leave_to_operators(&mut draft);
             }
+            embedded::warn_of_interrupted_reset(&view, &mut draft);
             let mut layout = status
                 .layouts(matches!(wanted.goal, Goal::ReplaceAuthority | Goal::RetireAuthority));
             for (host, layout) in &mut layout {
