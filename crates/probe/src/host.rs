@@ -156,7 +156,6 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         data,
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
-        own_view: Err("not asked".to_owned()),
         peer_key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
         log_signs,
         leftovers: leftovers(sections.lines("leftovers")),
