@@ -7,7 +7,6 @@ use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
 use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
-use crate::distribution::Distribution;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::KubeDecision;
 use crate::replica::newest_restore;
@@ -27,7 +26,8 @@ pub(super) fn unchanged(view: &EtcdView<'_>) -> EmbeddedEtcd {
 pub(super) fn warn_of_interrupted_reset(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     let interrupted = view.wanted.interrupted_run.as_deref();
     let has_reset = interrupted.is_some() && interrupted == newest_restore(view.status);
-    let resets = matches!(view.distribution, Distribution::K3s | Distribution::Rke2);
+    // Without a script that restores, the server resets etcd itself.
+    let resets = view.embedded() && view.distribution.conventions().shell.restore.is_none();
     if resets && has_reset && draft.action != Action::Restore {
         draft.warn("the interrupted run has reset etcd, and this run does not repeat the steps after that: once the API is ready, restart the agents, and start any stopped server without etcd");
     }
