@@ -27,7 +27,7 @@ while IFS=$tab read -r word value more; do
 		# A path that starts with the binary's directory, as bin/../lib does, is found wherever that binary is.
 		# Its directory is then created.
 		place=${value%/*}
-		case $value in "${more%/*}"/*) until [ -e "$place/" ]; do place=${place%/*}; done ;; esac
+		case $value in "${more%/*}"/*) until [ -e "$place/" ] || [ "$place" = "${place%/*}" ]; do place=${place%/*}; done ;; esac
 		[ -d "$place/" ] && [ -w "$place/" ] || printf 'no place\t%s\n' "$value"
 		;;
 	deleted) [ ! -e "$value" ] || printf 'surplus\t%s\n' "$value" ;;
