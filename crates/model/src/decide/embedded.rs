@@ -29,7 +29,7 @@ pub(super) fn warn_of_interrupted_reset(view: &EtcdView<'_>, draft: &mut Decisio
     // Without a script that restores, the server resets etcd itself.
     let resets = view.embedded() && view.distribution.conventions().shell.restore.is_none();
     if resets && has_reset && draft.action != Action::Restore {
-        draft.warn("the interrupted run has reset etcd, and this run does not repeat the steps after that: once the API is ready, restart the agents, and start any stopped server without etcd");
+        draft.warn("the interrupted run has reset etcd, and this run does not repeat the steps after that: once the API is ready, restart the agents, and enable and start each stopped server that runs no etcd member");
     }
 }
 
