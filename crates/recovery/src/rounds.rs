@@ -242,6 +242,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             // Hosts that only had unsafe settings removed count as started too, so that this round is not repeated.
             let edited = etcd.unsafe_settings.keys().filter(|_| etcd.start.is_empty());
             self.wanted.started.extend(etcd.start.iter().chain(edited).cloned());
+            self.wanted.has_completed_reset |= etcd.completes_reset();
             self.wanted.rebuilt.extend(decision.rebuild.iter().map(|one| one.host.clone()));
             return Ok(None);
         }

@@ -40,7 +40,7 @@ pub(super) fn quorum(decision: &Decision, style: Style) -> String {
             before.healthy, before.voters, before.needed
         ));
     }
-    if after > 0 {
+    if after > 0 && !decision.etcd.completes_reset() {
         let voters = if after == 1 { "voter" } else { "voters" };
         text.push_str(&format!("; afterwards {after} {voters}, {} needed", needed(after)));
     }
@@ -155,6 +155,9 @@ fn action(decision: &Decision) -> String {
             "start the controllers, then probe again"
         }
         Action::Start if !decision.repairs.is_empty() => "repair the hosts, then probe again",
+        Action::Start if decision.etcd.completes_reset() => {
+            "complete the interrupted reset, then probe again"
+        }
         Action::Start if decision.etcd.start.is_empty() => {
             "remove unsafe settings, then probe again"
         }
@@ -288,6 +291,11 @@ fn steps(decision: &Decision) -> Vec<String> {
         let from = if etcd.salvage.is_some() { SALVAGED } else { from };
         let reset = |host| format!("make {host} a new etcd cluster of one member, from {from}");
         steps.extend(embedded.reset.iter().map(reset));
+        if embedded.completes_reset {
+            let stopped = embedded.without_etcd.iter();
+            steps.extend(stopped.map(|host| format!("start the server on {host}")));
+            steps.push("restart the agents, if there are any".to_owned());
+        }
         steps.extend(
             embedded.join.iter().map(|host| format!("join the server on {host} to the cluster")),
         );

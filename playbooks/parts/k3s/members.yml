@@ -34,7 +34,10 @@
 
 # With a quorum, a snapshot is the way back. The server keeps it in its own place.
 - name: Back up the embedded etcd first
-  hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and not cluster.etcd.embedded.reset else [] }}"
+  hosts: >-
+    {{ [cluster.etcd.coordinator]
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and not cluster.etcd.embedded.reset
+       and cluster.etcd.embedded.completes_reset is undefined else [] }}
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -93,7 +96,7 @@
 
 # Their API servers would keep objects in their caches that the new cluster does not have.
 - name: Stop the servers without etcd
-  hosts: &without_etcd >-
+  hosts: >-
     {{ cluster.etcd.embedded.without_etcd | default([])
        if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}
   gather_facts: false
@@ -140,18 +143,30 @@
 
 # At each start, they ask the server in their configuration, which may be lost. They may have the only API servers.
 - name: Start the servers without etcd
-  hosts: *without_etcd
+  hosts: >-
+    {{ cluster.etcd.embedded.without_etcd | default([])
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded
+       and (cluster.etcd.embedded.reset or cluster.etcd.embedded.completes_reset is defined) else [] }}
   gather_facts: false
   become: true
   vars:
     rr_same_phase: true
     near: "{{ cluster.etcd.promised | selectattr('host', 'equalto', cluster.etcd.coordinator) | first }}"
   tasks:
+    # A start that is under way may be asking the lost server.
+    - name: Stop the server unless it is ready
+      shell: systemctl is-active --quiet {{ etcd_unit | quote }} || systemctl stop {{ etcd_unit | quote }}
+      when: cluster.etcd.embedded.completes_reset is defined
+      ignore_errors: true
+      timeout: 300
+
+    # After an interrupted reset, a failure is left to the next round, which also adds the other members.
     - name: Start the server again
       embedded_etcd:
         state: joined
         data_dir: "{{ cluster.layout[cluster.etcd.coordinator].data_dir }}"
         server: &supervisor "{{ near.client_url | regex_replace(':[0-9]+$', '') }}:{{ 9345 if etcd_unit | default('k3s') == 'rke2-server' else api_port | default(6443) }}"
+      ignore_errors: "{{ cluster.etcd.embedded.completes_reset is defined }}"
       timeout: 1800
 
     - name: Start it at boot
@@ -163,7 +178,8 @@
 - name: Restart the agents after the reset
   hosts: >-
     {{ (groups.agent | default([]) + groups.rke2_agents | default([]))
-       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.reset else [] }}
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded
+       and (cluster.etcd.embedded.reset or cluster.etcd.embedded.completes_reset is defined) else [] }}
   gather_facts: false
   become: true
   ignore_unreachable: true

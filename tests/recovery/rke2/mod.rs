@@ -7,13 +7,14 @@ mod upkeep;
 
 use super::rehearsal::Rehearsal;
 use faults::faults_of_pods_are_named_and_stopped_servers_are_started;
-use quorum::quorum_is_lost_and_recovered;
+use quorum::{a_resumed_reset_restarts_the_other_hosts, quorum_is_lost_and_recovered};
 use rrecover::lab::{Layout, Spec};
 use total_loss::a_lost_server_comes_back_without_a_registry;
 use upkeep::certificates_are_renewed_and_a_server_leaves;
 
 slow!(
     a_lost_server_comes_back_without_a_registry,
+    a_resumed_reset_restarts_the_other_hosts,
     certificates_are_renewed_and_a_server_leaves,
     faults_of_pods_are_named_and_stopped_servers_are_started,
     quorum_is_lost_and_recovered

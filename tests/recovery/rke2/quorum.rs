@@ -1,7 +1,9 @@
 //! A cluster of three etcd servers, a server without etcd and an agent loses quorum, and its servers come back.
 
 use super::{HEALTHY, KUBECTL, NO_PODS, drop_in, is_diagnosed, servers, until};
-use crate::rehearsal::{ALL, Rehearsal};
+use crate::cut_off::kill_at;
+use crate::killed::RECOVER;
+use crate::rehearsal::{ALL, Ran, Rehearsal};
 use rrecover::lab::Fault;
 use std::process::Command;
 
@@ -10,12 +12,13 @@ const INSTALLED: &str = "usr/local/bin usr/local/lib/systemd var/lib/rancher/rke
                          var/lib/rancher/rke2/agent/etc/containerd/config.toml.tmpl";
 const AGENT: &str = "node4";
 const WITHOUT_ETCD: &str = "node5";
+const FENCED: [&str; 2] = ["-e", "rr_fence_confirmed=node1,node3"];
 
 pub(super) async fn quorum_is_lost_and_recovered() {
     let mut lab = servers("rke2-quorum", 3, 2).await;
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
     a_server_without_etcd_is_no_etcd_host(&mut lab).await;
-    one_survives(&lab).await;
+    one_survives(&lab, |lab| lab.recover(&FENCED)).await;
     a_failed_join_founds_no_cluster(&mut lab).await;
     a_failed_join_leaves_no_pods(&mut lab).await;
 
@@ -24,6 +27,18 @@ pub(super) async fn quorum_is_lost_and_recovered() {
     lab.exec(WITHOUT_ETCD, &format!("{NO_PODS} && ! systemctl is-enabled rke2-server"))
         .await
         .unwrap();
+}
+
+/// The run is killed between the reset and the start of the server without etcd, whose `server` is lost.
+pub(super) async fn a_resumed_reset_restarts_the_other_hosts() {
+    let mut lab = servers("rke2-resumed", 3, 2).await;
+    lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
+    a_server_without_etcd_is_no_etcd_host(&mut lab).await;
+    one_survives(&lab, |lab| {
+        assert!(kill_at(lab, &[&[RECOVER][..], &FENCED].concat(), "start-the-server"));
+        lab.here(&["resume", "--yes"]).says("start the server on node5")
+    })
+    .await;
 }
 
 /// Installs RKE2 on an empty host, and starts `unit` to join `server`. The configuration is JSON, as Rancher writes it.
@@ -55,7 +70,7 @@ async fn a_server_without_etcd_is_no_etcd_host(lab: &mut Rehearsal) {
 }
 
 /// The reset also restarts what has watched the old cluster, and has time for the server's removal of old pods.
-async fn one_survives(lab: &Rehearsal) {
+async fn one_survives(lab: &Rehearsal, recover: impl FnOnce(&Rehearsal) -> Ran) {
     let kubelet = lab.exec(AGENT, "pgrep -x kubelet").await.unwrap();
     let api_server = lab.exec(WITHOUT_ETCD, "pgrep -x kube-apiserver").await.unwrap();
     let record =
@@ -63,10 +78,11 @@ async fn one_survives(lab: &Rehearsal) {
     drop_in(lab, "node2", record).await;
     lab.kill("node1").await.unwrap();
     lab.kill("node3").await.unwrap();
-    lab.recover(&["-e", "rr_fence_confirmed=node1,node3"]).exits(0).says("VERIFIED");
+    recover(lab).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node2").await.len(), 1);
     lab.assert_keys("node2").await;
-    lab.exec(WITHOUT_ETCD, &format!("{KUBECTL} get configmap kept")).await.unwrap();
+    let runs = "systemctl is-active rke2-server && systemctl is-enabled rke2-server";
+    lab.exec(WITHOUT_ETCD, &format!("{runs} && {KUBECTL} get configmap kept")).await.unwrap();
     assert_ne!(lab.exec(WITHOUT_ETCD, "pgrep -x kube-apiserver").await.unwrap(), api_server);
     until(lab, AGENT, &format!("pgrep -x kubelet | grep -vx {}", kubelet.trim())).await;
     let deadline = lab.exec("node2", "head -n 1 /run/deadlines").await.unwrap();

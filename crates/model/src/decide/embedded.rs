@@ -1,15 +1,15 @@
 //! Plans restores and renewals for embedded etcd (k3s, RKE2, k0s). In a restore, one server becomes a new single-member
 //! cluster, and the others join it when they start without data.
 
-use super::draft::{DecisionBuilder, RefusalBuilder};
+use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::grow::{self, Base};
 use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
 use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::goal::Goal;
 use crate::kube::decision::KubeDecision;
-use crate::replica::newest_restore;
 use crate::words::listed;
 
 /// Plans a restore after quorum loss, or a rollback to a snapshot; `None` if etcd is not embedded.
@@ -22,15 +22,46 @@ pub(super) fn unchanged(view: &EtcdView<'_>) -> EmbeddedEtcd {
     EmbeddedEtcd { without_etcd: view.status.servers_without_etcd(), ..EmbeddedEtcd::default() }
 }
 
-/// Names the steps after a reset that an interrupted run may have left out. No probe shows whether they have run.
-pub(super) fn warn_of_interrupted_reset(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
-    let interrupted = view.wanted.interrupted_run.as_deref();
-    let has_reset = interrupted.is_some() && interrupted == newest_restore(view.status);
+/// Returns the host that the interrupted run has reset, until this run has repeated the steps that follow a reset. No
+/// probe shows whether they have run, and repeating them does no harm.
+fn interrupted_reset<'p, 'a>(view: &'p EtcdView<'a>) -> Option<&'p EtcdNode<'a>> {
     // Without a script that restores, the server resets etcd itself.
     let resets = view.embedded() && view.distribution.conventions().shell.restore.is_none();
-    if resets && has_reset && draft.action != Action::Restore {
+    let is_due = resets && !view.wanted.has_completed_reset;
+    let run = view.wanted.interrupted_run.as_deref().filter(|_| is_due)?;
+    view.nodes.iter().find(|node| node.etcd().is_some_and(|etcd| etcd.lineage() == Some(run)))
+}
+
+/// Whether this run may repeat those steps. They change hosts that a limit may exclude.
+fn may_complete_reset(view: &EtcdView<'_>) -> bool {
+    let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap);
+    recovers && view.wanted.limit.is_none()
+}
+
+/// Whether this run starts the host's server with the address of the reset one. Its configuration may name a lost one.
+pub(super) fn starts_after_reset(view: &EtcdView<'_>, host: &String) -> bool {
+    may_complete_reset(view)
+        && interrupted_reset(view).is_some()
+        && view.status.servers_without_etcd().contains(host)
+}
+
+/// Names the steps after an interrupted reset, if this run may not repeat them.
+pub(super) fn warn_of_interrupted_reset(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
+    if !may_complete_reset(view) && interrupted_reset(view).is_some() {
         draft.warn("the interrupted run has reset etcd, and this run does not repeat the steps after that: once the API is ready, restart the agents, and enable and start each stopped server that runs no etcd member");
     }
+}
+
+/// Plans to start the servers without etcd and to restart the agents, once the member that was reset is healthy.
+pub(super) fn complete_reset(view: &EtcdView<'_>) -> Option<Outcome> {
+    let node = interrupted_reset(view).filter(|node| node.counted && may_complete_reset(view))?;
+    Some(identities::identity(node, &[]).map(|member| {
+        let mut draft = DecisionBuilder::new(Action::Start);
+        draft.etcd.coordinator = Some(member.host.clone());
+        draft.etcd.promised = vec![member];
+        draft.etcd.embedded = Some(EmbeddedEtcd { completes_reset: true, ..unchanged(view) });
+        draft
+    }))
 }
 
 fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {

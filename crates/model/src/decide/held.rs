@@ -48,7 +48,8 @@ pub(super) fn restrict(view: &EtcdView<'_>, outcome: Outcome) -> Outcome {
         let draft = without_controllers(outcome?);
         let is_idle = draft.action == Action::Start
             && draft.repairs.is_empty()
-            && draft.etcd.start.is_empty();
+            && draft.etcd.start.is_empty()
+            && !draft.etcd.completes_reset();
         if !is_idle && draft.action != Action::Nothing {
             return Ok(draft);
         }

@@ -1,6 +1,7 @@
 //! Puts the repairs of hosts before a recovery: a member that can run again needs no replacement or restore.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
+use super::embedded::starts_after_reset;
 use crate::chain::{cannot_start, confirming, repairs};
 use crate::decision::{Action, HostRepair, REPAIR, Remedy, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
@@ -26,8 +27,11 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
             && view.stacked()
             && repair.consent.is_none()
             && way.as_ref().is_ok_and(|it| it.etcd.start.contains(host));
+        let starts_later =
+            matches!(repair.fix, RepairAction::Start { .. }) && starts_after_reset(view, host);
         wanted.limit.as_ref().is_none_or(|limit| limit.contains(host))
             && !starts
+            && !starts_later
             && (!is_worker || (action == Some(Action::Nothing) && has_nodes))
     };
     let is_confirmed = |repair: &HostRepair| repair.is_confirmed(&wanted.confirmed_repairs);
@@ -75,7 +79,7 @@ fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcom
             let has_acted = !wanted.repaired.is_empty() || !wanted.started.is_empty();
             has_acted && withheld.iter().all(|it| it.is_choice && is_running(it))
         }
-        Action::Start => !etcd.start.is_empty(),
+        Action::Start => !etcd.start.is_empty() || etcd.completes_reset(),
         _ if etcd.restore.is_some() => {
             wanted.snapshot.is_some()
                 || wanted.restore_from.is_some()

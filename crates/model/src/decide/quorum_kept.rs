@@ -3,7 +3,7 @@
 use super::dead_members::finishes;
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::refusal_rules::{self, Stage};
-use super::{dead_members, restore, start};
+use super::{dead_members, embedded, restore, start};
 use crate::decision::Action;
 use crate::distribution::Topic;
 use crate::etcd_view::EtcdView;
@@ -17,6 +17,9 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     refusal_rules::before(Stage::Quorum, view)?;
     if let Some(draft) = start::stopped_members(view) {
         return Ok(draft);
+    }
+    if let Some(way) = embedded::complete_reset(view) {
+        return way;
     }
     refusal_rules::before(Stage::Repair, view)?;
     let mut draft = refusal_rules::after(Stage::MembersPlanned, view, dead_members::repair(view))?;

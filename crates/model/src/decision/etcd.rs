@@ -84,6 +84,14 @@ pub struct EtcdDecision {
     pub revision_limits: IndexMap<String, i64>,
 }
 
+impl EtcdDecision {
+    /// Whether the round only repeats the steps that follow the reset of a k3s or RKE2 server.
+    #[doc(hidden)] // internal
+    pub fn completes_reset(&self) -> bool {
+        self.embedded.as_ref().is_some_and(|servers| servers.completes_reset)
+    }
+}
+
 /// The parameters of a salvage.
 #[doc(hidden)] // internal
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,6 +141,10 @@ pub struct EmbeddedEtcd {
     /// Hosts whose servers have no member. They are restarted by a reset or a renewal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_etcd: Vec<String>,
+    /// Whether an interrupted run has reset the coordinator, and the steps that follow a reset are repeated.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub completes_reset: bool,
 }
 
 /// A member to be removed.

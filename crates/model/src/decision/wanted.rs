@@ -88,6 +88,10 @@ pub struct WantedCluster {
     /// The ID of the interrupted earlier run, if the hosts have a record of it.
     #[serde(default)]
     pub interrupted_run: Option<String>,
+    /// Whether this run has repeated the steps that follow the interrupted run's reset of a k3s or RKE2 server.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_completed_reset: bool,
     /// The Kubernetes components that were already failing before the run; `None` skips verifying components.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub baseline: Option<Baseline>,
