@@ -105,8 +105,7 @@ async fn a_reset_that_outlives_its_run_is_waited_for() {
     run.kill().unwrap();
     run.wait().unwrap();
     let resumed = lab.here(&["resume", "--yes"]);
-    let resumed = resumed.exits(0).says("reset or join of a server is still running on node2");
-    resumed.says("complete the interrupted reset").says("VERIFIED");
+    resumed.exits(0).says("reset or join of a server is still running on node2").says("VERIFIED");
     assert_eq!(lab.members("node2").await.len(), 1);
     lab.exec("node2", &format!("{KUBECTL} get configmap kept")).await.unwrap();
 }

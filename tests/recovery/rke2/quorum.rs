@@ -36,7 +36,7 @@ pub(super) async fn a_resumed_reset_restarts_the_other_hosts() {
     a_server_without_etcd_is_no_etcd_host(&mut lab).await;
     one_survives(&lab, |lab| {
         assert!(kill_at(lab, &[&[RECOVER][..], &FENCED].concat(), "start-the-server"));
-        lab.here(&["resume", "--yes"]).says("start the server on node5")
+        lab.here(&["resume", "--yes"]).says("Start the servers without etcd")
     })
     .await;
 }
@@ -113,7 +113,8 @@ async fn a_failed_join_founds_no_cluster(lab: &mut Rehearsal) {
 /// This start fails once etcd and the API server run.
 async fn a_failed_join_leaves_no_pods(lab: &mut Rehearsal) {
     lab.inflict("node3", Fault::Start).await.unwrap();
-    until(lab, "node3", "pgrep -x etcd").await;
+    // Its old member exits as soon as a peer says that it was removed, which its log shows.
+    until(lab, "node3", "pgrep -x etcd || grep -qrs 'permanently removed' /var/log/pods").await;
     drop_in(lab, "node3", "ExecStartPost=false").await;
     lab.recover(&[]).exits(2);
     assert_eq!(lab.members("node1").await.len(), 3);
