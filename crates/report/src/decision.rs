@@ -151,17 +151,7 @@ fn action(decision: &Decision) -> String {
     let (at_once, restore) = (decision.is_at_once(), decision.etcd.restore.as_ref());
     let text = match decision.action {
         Action::Nothing => "no changes needed",
-        Action::Start if !decision.etcd.release.is_empty() => {
-            "start the controllers, then probe again"
-        }
-        Action::Start if !decision.repairs.is_empty() => "repair the hosts, then probe again",
-        Action::Start if decision.etcd.completes_reset() => {
-            "complete the interrupted reset, then probe again"
-        }
-        Action::Start if decision.etcd.start.is_empty() => {
-            "remove unsafe settings, then probe again"
-        }
-        Action::Start => "start stopped members, then probe again",
+        Action::Start => start(decision),
         Action::Rebuild => {
             "no host is left to recover from: rebuild a host from the backup, then probe again"
         }
@@ -202,6 +192,21 @@ fn action(decision: &Decision) -> String {
         Action::Tidy => "reconcile the workloads on the nodes with the state in etcd",
     };
     text.to_owned()
+}
+
+/// What a round does that only prepares the next decision.
+fn start(decision: &Decision) -> &'static str {
+    if !decision.etcd.release.is_empty() {
+        "start the controllers, then probe again"
+    } else if !decision.repairs.is_empty() {
+        "repair the hosts, then probe again"
+    } else if decision.etcd.completes_reset() {
+        "complete the interrupted reset, then probe again"
+    } else if decision.etcd.start.is_empty() {
+        "remove unsafe settings, then probe again"
+    } else {
+        "start stopped members, then probe again"
+    }
 }
 
 /// What may be lost. Removing a dead member while there is quorum loses nothing.
@@ -285,21 +290,7 @@ fn steps(decision: &Decision) -> Vec<String> {
         let topic = Topic::Restore { host: &restore.host, from_backup: restore.snapshot.is_some() };
         steps.extend((distribution.strategy().advice)(topic).map(|step| step.what));
     }
-    if let Some(embedded) = &etcd.embedded {
-        let from = embedded.snapshot.as_ref().or(embedded.aside.as_ref());
-        let from = from.map_or("its own data", String::as_str);
-        let from = if etcd.salvage.is_some() { SALVAGED } else { from };
-        let reset = |host| format!("make {host} a new etcd cluster of one member, from {from}");
-        steps.extend(embedded.reset.iter().map(reset));
-        if embedded.completes_reset {
-            let stopped = embedded.without_etcd.iter();
-            steps.extend(stopped.map(|host| format!("start the server on {host}")));
-            steps.push("restart the agents, if there are any".to_owned());
-        }
-        steps.extend(
-            embedded.join.iter().map(|host| format!("join the server on {host} to the cluster")),
-        );
-    }
+    steps.extend(embedded_servers(decision));
     let dead = etcd.dead.iter();
     steps.extend(dead.map(|member| format!("remove member {}: {}", member.id, named(member))));
     steps.extend(etcd.readdress.iter().map(|member| {
@@ -316,6 +307,24 @@ fn steps(decision: &Decision) -> Vec<String> {
     if !etcd.converge.is_empty() {
         steps.push(format!("update the etcd config on {}", etcd.converge.join(", ")));
     }
+    steps
+}
+
+/// The steps on servers that embed etcd, in their order.
+fn embedded_servers(decision: &Decision) -> Vec<String> {
+    let Some(embedded) = &decision.etcd.embedded else { return Vec::new() };
+    let from = embedded.snapshot.as_ref().or(embedded.aside.as_ref());
+    let from = from.map_or("its own data", String::as_str);
+    let from = if decision.etcd.salvage.is_some() { SALVAGED } else { from };
+    let reset = |host| format!("make {host} a new etcd cluster of one member, from {from}");
+    let mut steps: Vec<String> = embedded.reset.iter().map(reset).collect();
+    if embedded.completes_reset {
+        let stopped = embedded.without_etcd.iter();
+        steps.extend(stopped.map(|host| format!("start the server on {host}")));
+        steps.push("restart the agents, if there are any".to_owned());
+    }
+    let joining = embedded.join.iter();
+    steps.extend(joining.map(|host| format!("join the server on {host} to the cluster")));
     steps
 }
 
