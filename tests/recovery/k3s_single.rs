@@ -183,6 +183,9 @@ async fn a_server_with_sqlite_is_not_harmed() {
     assert!(has_later().await, "without the check of the token, the rollback has saved the server");
     typed(&lab, "undo --yes").exits(3).says("put the earlier database back itself");
 
+    // The rollback has just restarted the server, and a file that is changed as a process starts counts as read.
+    let age = "ps -o etimes= -p $(systemctl show -p MainPID --value k3s)";
+    on(&lab, &format!("until [ $({age}) -gt 5 ]; do sleep 0.3; done")).await;
     on(&lab, &format!("cp {CONFIG} {CONFIG}.new; cp {CONFIG}.old {CONFIG}")).await;
     typed(&lab, ROLL_BACK).exits(3).says("has not read yet");
     typed(&lab, &format!("{ROLL_BACK} -e rr_repair={CONFIG}")).exits(0).says("VERIFIED");
