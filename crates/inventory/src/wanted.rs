@@ -15,6 +15,7 @@ use indexmap::IndexSet;
 use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use rrecover_base::units::RENEW_BEFORE_DAYS;
 use rrecover_model::decision::{INITIAL_CLUSTER, REPAIR, WantedCluster, WantedHost, WantedNode};
+use rrecover_model::distribution::Distribution;
 use rrecover_model::distribution::kubespray::defaults::{
     API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT,
 };
@@ -175,6 +176,7 @@ pub fn wanted(
             nodes(&masters, &[], &workers, lookup)?
         },
         servers: nodes(&distribution::servers(inventory), &[], &[], lookup)?,
+        agents: of_groups(inventory, Distribution::agent_groups()),
         balancers: inventory.group_hosts("lb"),
         initial_cluster: state?.zip(token?).map(<[String; 2]>::from),
         hosts,
@@ -237,7 +239,7 @@ fn has_ipv4(host: &str, lookup: &Lookup<'_>) -> Result<bool, Problem> {
     }
 }
 
-fn of_groups(inventory: &Inventory, names: [&str; 2]) -> Vec<String> {
+fn of_groups(inventory: &Inventory, names: impl IntoIterator<Item = &'static str>) -> Vec<String> {
     let hosts = names.into_iter().flat_map(|name| inventory.group_hosts(name));
     hosts.collect::<IndexSet<_>>().into_iter().collect()
 }

@@ -321,7 +321,7 @@ fn embedded_servers(decision: &Decision) -> Vec<String> {
     if embedded.completes_reset {
         let stopped = embedded.without_etcd.iter();
         steps.extend(stopped.map(|host| format!("start the server on {host}")));
-        steps.push("restart the agents, if there are any".to_owned());
+        steps.extend((!embedded.agents.is_empty()).then(|| "restart the agents".to_owned()));
     }
     let joining = embedded.join.iter();
     steps.extend(joining.map(|host| format!("join the server on {host} to the cluster")));

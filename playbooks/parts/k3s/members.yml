@@ -176,10 +176,7 @@
 
 # Their kubelets watch from revisions that the new cluster may not have reached. The recovery does not depend on them.
 - name: Restart the agents after the reset
-  hosts: >-
-    {{ (groups.agent | default([]) + groups.rke2_agents | default([]))
-       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded
-       and (cluster.etcd.embedded.reset or cluster.etcd.embedded.completes_reset is defined) else [] }}
+  hosts: "{{ cluster.etcd.embedded.agents | default([]) if cluster.etcd.embedded else [] }}"
   gather_facts: false
   become: true
   ignore_unreachable: true

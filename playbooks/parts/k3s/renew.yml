@@ -49,9 +49,7 @@
 
 # An agent gets its certificates only when it starts, and they expire in the same year as those of the servers.
 - name: Restart the agents
-  hosts: >-
-    {{ (groups.agent | default([]) + groups.rke2_agents | default([]))
-       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.embedded.renew else [] }}
+  hosts: "{{ cluster.etcd.embedded.agents | default([]) if cluster.etcd.embedded else [] }}"
   serial: "10%"
   gather_facts: false
   become: true

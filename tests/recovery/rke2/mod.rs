@@ -7,7 +7,10 @@ mod upkeep;
 
 use super::rehearsal::Rehearsal;
 use faults::faults_of_pods_are_named_and_stopped_servers_are_started;
-use quorum::{a_resumed_reset_restarts_the_other_hosts, quorum_is_lost_and_recovered};
+use quorum::{
+    a_resumed_reset_restarts_the_other_hosts, hosts_outside_the_limit_are_not_restarted,
+    quorum_is_lost_and_recovered,
+};
 use rrecover::lab::{Layout, Spec};
 use total_loss::a_lost_server_comes_back_without_a_registry;
 use upkeep::certificates_are_renewed_and_a_server_leaves;
@@ -17,6 +20,7 @@ slow!(
     a_resumed_reset_restarts_the_other_hosts,
     certificates_are_renewed_and_a_server_leaves,
     faults_of_pods_are_named_and_stopped_servers_are_started,
+    hosts_outside_the_limit_are_not_restarted,
     quorum_is_lost_and_recovered
 );
 

@@ -41,6 +41,39 @@ pub(super) async fn a_resumed_reset_restarts_the_other_hosts() {
     .await;
 }
 
+/// Neither a renewal nor a reset restarts anything on a host that `--limit` excludes.
+pub(super) async fn hosts_outside_the_limit_are_not_restarted() {
+    let mut lab = servers("rke2-limit", 3, 2).await;
+    a_server_without_etcd_is_no_etcd_host(&mut lab).await;
+    let member = started(&lab, "node3").await;
+    let others = [started(&lab, AGENT).await, started(&lab, WITHOUT_ETCD).await];
+
+    lab.inflict("node3", Fault::ExpireCerts).await.unwrap();
+    let renew = |limit| lab.rrecover(&["play", "recover-certificates", "--yes", "--limit", limit]);
+    let excluded = renew("node2");
+    assert_eq!(started(&lab, "node3").await, member);
+    excluded.exits(6).says("`--limit` excludes node3");
+    let renewed = renew("node3");
+    renewed.exits(0).says("excludes node5").says("excludes node4").says("VERIFIED");
+    assert_ne!(started(&lab, "node3").await, member);
+    assert_eq!([started(&lab, AGENT).await, started(&lab, WITHOUT_ETCD).await], others);
+
+    lab.kill("node1").await.unwrap();
+    lab.kill("node3").await.unwrap();
+    let recover = |limit| lab.recover(&[&FENCED[..], &["--limit", limit]].concat());
+    recover("node1,node2,node3").exits(3).says("`--limit` excludes node5, which must change too");
+    assert_eq!(started(&lab, WITHOUT_ETCD).await, others[1]);
+    recover("rke2_servers").exits(0).says("`--limit` excludes node4").says("VERIFIED");
+    assert_ne!(started(&lab, WITHOUT_ETCD).await, others[1]);
+    assert_eq!(started(&lab, AGENT).await, others[0]);
+    lab.assert_keys("node2").await;
+}
+
+/// Identifies the current start of the host's server or agent.
+async fn started(lab: &Rehearsal, host: &str) -> String {
+    lab.exec(host, "systemctl show -p InvocationID rke2-server rke2-agent").await.unwrap()
+}
+
 /// Installs RKE2 on an empty host, and starts `unit` to join `server`. The configuration is JSON, as Rancher writes it.
 async fn install(lab: &Rehearsal, host: &str, unit: &str, server: &str) {
     let [from, to] = ["node1", host].map(|host| format!("rrecover-lab-{}-{host}", lab.name()));

@@ -7,7 +7,7 @@ use super::restore_checks::{room, usable_snapshot};
 use super::restore_consent::{confirm, confirm_unseen};
 use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
-use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::goal::Goal;
 use crate::kube::decision::KubeDecision;
 use crate::words::listed;
@@ -22,27 +22,55 @@ pub(super) fn unchanged(view: &EtcdView<'_>) -> EmbeddedEtcd {
     EmbeddedEtcd { without_etcd: view.status.servers_without_etcd(), ..EmbeddedEtcd::default() }
 }
 
+/// Whether the server resets etcd itself, as in k3s and RKE2, instead of being restored by a script.
+fn resets_itself(view: &EtcdView<'_>) -> bool {
+    view.embedded() && view.distribution.conventions().shell.restore.is_none()
+}
+
+/// Returns the hosts that are within `--limit`, and warns that `service` has to be restarted on the others.
+fn restartable(
+    view: &EtcdView<'_>,
+    service: &str,
+    hosts: Vec<String>,
+    draft: &mut DecisionBuilder,
+) -> Vec<String> {
+    let limit = view.wanted.limit.as_ref();
+    let (within, outside): (Vec<_>, Vec<_>) =
+        hosts.into_iter().partition(|host| limit.is_none_or(|limit| limit.contains(host)));
+    if !outside.is_empty() {
+        let hosts = listed(&outside, "and");
+        draft.warn(format!("`--limit` excludes {hosts}: restart the {service} there yourself"));
+    }
+    within
+}
+
+/// Returns the hosts whose agents a reset or a renewal restarts.
+fn agents(view: &EtcdView<'_>, draft: &mut DecisionBuilder) -> Vec<String> {
+    let all = if resets_itself(view) { view.wanted.agents.clone() } else { Vec::new() };
+    restartable(view, "agent", all, draft)
+}
+
 /// Returns the host that the interrupted run has reset, until this run has repeated the steps that follow a reset. No
 /// probe shows whether they have run, and repeating them does no harm.
 fn interrupted_reset<'p, 'a>(view: &'p EtcdView<'a>) -> Option<&'p EtcdNode<'a>> {
-    // Without a script that restores, the server resets etcd itself.
-    let resets = view.embedded() && view.distribution.conventions().shell.restore.is_none();
-    let is_due = resets && !view.wanted.has_completed_reset;
+    let is_due = resets_itself(view) && !view.wanted.has_completed_reset;
     let run = view.wanted.interrupted_run.as_deref().filter(|_| is_due)?;
     view.nodes.iter().find(|node| node.etcd().is_some_and(|etcd| etcd.lineage() == Some(run)))
 }
 
-/// Whether this run may repeat those steps. They change hosts that a limit may exclude.
+/// Whether this run may repeat those steps.
 fn may_complete_reset(view: &EtcdView<'_>) -> bool {
-    let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap);
-    recovers && view.wanted.limit.is_none()
+    matches!(view.wanted.goal, Goal::Recover | Goal::RollBack | Goal::Bootstrap)
+}
+
+/// Whether this run has yet to repeat them.
+pub(super) fn has_reset_to_complete(view: &EtcdView<'_>) -> bool {
+    may_complete_reset(view) && interrupted_reset(view).is_some()
 }
 
 /// Whether this run starts the host's server with the address of the reset one. Its configuration may name a lost one.
 pub(super) fn starts_after_reset(view: &EtcdView<'_>, host: &String) -> bool {
-    may_complete_reset(view)
-        && interrupted_reset(view).is_some()
-        && view.status.servers_without_etcd().contains(host)
+    has_reset_to_complete(view) && view.status.servers_without_etcd().contains(host)
 }
 
 /// Names the steps after an interrupted reset, if this run may not repeat them.
@@ -59,7 +87,9 @@ pub(super) fn complete_reset(view: &EtcdView<'_>) -> Option<Outcome> {
         let mut draft = DecisionBuilder::new(Action::Start);
         draft.etcd.coordinator = Some(member.host.clone());
         draft.etcd.promised = vec![member];
-        draft.etcd.embedded = Some(EmbeddedEtcd { completes_reset: true, ..unchanged(view) });
+        let agents = agents(view, &mut draft);
+        draft.etcd.embedded =
+            Some(EmbeddedEtcd { agents, completes_reset: true, ..unchanged(view) });
         draft
     }))
 }
@@ -86,6 +116,7 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
             .etcd()
             .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
             .map(survivor::source_dir),
+        agents: agents(view, &mut draft),
         ..unchanged(view)
     });
     confirm(view, node, &survivors, &mut draft);
@@ -105,17 +136,21 @@ pub(super) fn renew(view: &EtcdView<'_>, days: u32) -> DecisionBuilder {
     let is_due = |node: &&EtcdNode<'_>| {
         node.reached() && (node.is_refused() || ending.iter().any(|one| one.host == node.host))
     };
-    let due: Vec<&EtcdNode<'_>> = view.members().filter(is_due).collect();
+    let due = view.members().filter(is_due).map(EtcdNode::label).collect();
     let mut draft = DecisionBuilder::new(Action::Nothing);
-    if !due.is_empty() {
+    // Without quorum, all of them may be needed, so a limit that excludes one is refused.
+    let renew =
+        if view.quorum.present { restartable(view, "server", due, &mut draft) } else { due };
+    let mut embedded = EmbeddedEtcd { renew, ..unchanged(view) };
+    if !embedded.renew.is_empty() {
         draft.action = Action::Renew;
-        let hosts = names(&due);
+        let hosts = listed(&embedded.renew, "and");
         draft.confirm.push(format!(
             "restart the servers on {hosts}, which renews their certificates; pods keep running"
         ));
+        embedded.without_etcd = restartable(view, "server", embedded.without_etcd, &mut draft);
+        embedded.agents = agents(view, &mut draft);
     }
-    let renew = due.iter().map(|node| node.label()).collect();
-    let mut embedded = EmbeddedEtcd { renew, ..unchanged(view) };
     // Such a server starts only if the one in its configuration answers.
     if !embedded.without_etcd.is_empty() && !view.nodes.iter().all(EtcdNode::reached) {
         let hosts = listed(&std::mem::take(&mut embedded.without_etcd), "and");

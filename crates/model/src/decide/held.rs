@@ -2,6 +2,7 @@
 //! what has lost its owner, and volumes that have lost their claim.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
+use super::limit::outside_limit;
 use super::salvage::{control_planes, is_probed};
 use crate::chain::confirming;
 use crate::decision::{Action, Diagnosis, HostRepair, Remedy, Severity};
@@ -42,7 +43,7 @@ pub(super) fn restrict(view: &EtcdView<'_>, outcome: Outcome) -> Outcome {
         let others = control_planes(view).filter(|it| *it != host && is_probed(view, it));
         // A report stays until the end, so that an interrupted run is taken up again.
         draft.etcd.release = others.cloned().chain([host.to_owned()]).collect();
-        return Ok(draft);
+        return outside_limit(view, &draft).map(|()| draft);
     }
     if *goal == Goal::RollBack || !is_served {
         let draft = without_controllers(outcome?);

@@ -30,6 +30,7 @@ mod in_place;
 mod join;
 mod join_address;
 mod last_resort;
+mod limit;
 mod names;
 mod no_data;
 mod operator;

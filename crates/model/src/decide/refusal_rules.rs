@@ -9,7 +9,7 @@ use self::Stage::{
     Restore, RollBack,
 };
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
-use super::{divergence, join_address, no_data, refuse, split_brain, unsafe_settings};
+use super::{divergence, join_address, limit, no_data, refuse, split_brain, unsafe_settings};
 use crate::etcd_view::EtcdView;
 
 /// All rules, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
@@ -41,7 +41,7 @@ const RULES: &[(Check, &[Stage])] = &[
     (Plan(refuse::data_elsewhere), &[Decided]),
     (Plan(join_address::certified), &[Decided]),
     (Plan(refuse::nothing_to_do_unseen), &[Decided]),
-    (Plan(refuse::outside_limit), &[Decided]),
+    (Plan(limit::outside_limit), &[Decided]),
 ];
 
 /// A point in a decision at which rules are checked.

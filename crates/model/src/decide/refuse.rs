@@ -10,7 +10,7 @@ use crate::goal::Goal;
 use crate::paths::Deployment;
 use crate::quorum_options::{QuorumOptions, fenced};
 use crate::status::LeftoverKind;
-use crate::words::{are, listed};
+use crate::words::are;
 
 /// Refuses a goal that the cluster's distribution does not support.
 pub(super) fn unsupported(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
@@ -430,48 +430,4 @@ pub(super) fn data_elsewhere(
         }
     }
     Ok(())
-}
-
-/// Refuses if `--limit` excludes a host that the plan must change.
-pub(super) fn outside_limit(
-    view: &EtcdView<'_>,
-    draft: &DecisionBuilder,
-) -> Result<(), RefusalBuilder> {
-    let Some(limit) = &view.wanted.limit else { return Ok(()) };
-    if draft.action == Action::Nothing {
-        return Ok(());
-    }
-    let etcd = &draft.etcd;
-    let joining = etcd.joining.iter().map(|member| &member.host);
-    let seed = etcd.restore.iter().map(|restore| &restore.host);
-    let embedded = etcd.embedded.iter().flat_map(|etcd| etcd.reset.iter().chain(&etcd.join));
-    let mut outside: Vec<&str> = Vec::new();
-    for host in etcd
-        .start
-        .iter()
-        .chain(&etcd.retire)
-        .chain(seed)
-        .chain(embedded)
-        .chain(joining)
-        .chain(&etcd.converge)
-        .chain(
-            draft.kube.iter().flat_map(|it| it.endpoint.clients.iter().chain(&it.endpoint.unicast)),
-        )
-    {
-        if !limit.contains(host) && !outside.contains(&host.as_str()) {
-            outside.push(host);
-        }
-    }
-    if outside.is_empty() {
-        return Ok(());
-    }
-    let more: Vec<&str> = limit.iter().map(String::as_str).chain(outside.iter().copied()).collect();
-    let outside: Vec<String> = outside.into_iter().map(str::to_owned).collect();
-    let list = listed(&outside, "and");
-    Err(RefusalBuilder::new("limit", format!("`--limit` excludes {list}, which must change too"))
-        .seen([format!("`--limit` selects {}", listed(limit, "and"))])
-        .remedy(
-            Remedy::from("select all these hosts, or leave out `--limit`")
-                .by(format!("--limit {}", more.join(","))),
-        ))
 }

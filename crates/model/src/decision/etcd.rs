@@ -141,6 +141,10 @@ pub struct EmbeddedEtcd {
     /// Hosts whose servers have no member. They are restarted by a reset or a renewal.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_etcd: Vec<String>,
+    /// Hosts whose agents are restarted after the reset or the renewal.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub agents: Vec<String>,
     /// Whether an interrupted run has reset the coordinator, and the steps that follow a reset are repeated.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

@@ -109,6 +109,10 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<WantedNode>,
+    /// The agents of k3s or RKE2. They are restarted, but not probed.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub agents: Vec<String>,
     /// The desired members of the etcd cluster for Kubernetes events; empty if it is absent or unaffected by the run.
     #[serde(default)]
     pub events: Vec<WantedHost>,

@@ -110,6 +110,14 @@ impl Distribution {
         Self::find(|one| one.name == name)
     }
 
+    /// The inventory groups of the agents that a reset or a renewal restarts. An inventory need not say which of these
+    /// distributions it describes.
+    #[doc(hidden)] // internal
+    pub fn agent_groups() -> impl Iterator<Item = &'static str> {
+        let servers = [Self::K3s, Self::Rke2].map(|one| one.conventions().server.as_ref());
+        servers.into_iter().flatten().map(|server| server.agents)
+    }
+
     /// The one whose server has this systemd unit.
     pub fn of_server(unit: &str) -> Option<Self> {
         Self::find(|one| one.server.as_ref().is_some_and(|server| server.unit == unit))

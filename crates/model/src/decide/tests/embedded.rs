@@ -4,11 +4,11 @@ use super::cases;
 use super::lab::{Lab, three};
 use super::remove::leave;
 use crate::decide;
-use crate::decision::{Action, WantedCluster};
+use crate::decision::{Action, Decision, WantedCluster};
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
 use crate::paths::Deployment;
-use crate::status::{EtcdHost, Unit};
+use crate::status::{EtcdHost, LogSign, Unit};
 
 fn servers() -> Lab {
     three().laid_out(None, Deployment::Embedded)
@@ -73,7 +73,59 @@ fn the_steps_after_an_interrupted_reset_are_repeated_once() {
     assert_eq!(resumed(servers(), |it| it.interrupted_run = Some("LATER".into())), (false, false));
     assert_eq!(resumed(controllers(), |_| ()), (false, false));
     let limited = resumed(servers().limit(&["node1", "node2", "node3"]), |_| ());
-    assert_eq!(limited, (false, true));
+    assert_eq!(limited, (true, false));
+    assert_eq!(resumed(servers(), |it| it.goal = Goal::Renew { days: 30 }), (false, true));
+}
+
+/// Decides for a cluster that also has the agents `agent1` and `agent2`.
+fn with_agents(lab: &Lab, goal: Goal) -> Decision {
+    let agents = vec!["agent1".into(), "agent2".into()];
+    decide(&WantedCluster { agents, goal, ..lab.wanted() }, &lab.status()).unwrap()
+}
+
+#[test]
+fn a_reset_restarts_only_the_agents_within_the_limit() {
+    let lost = |lab: Lab| lab.each(&["node2", "node3"], |lab, host| lab.dead(host).declared(host));
+    let restarted = |lab| with_agents(&lab, Goal::Recover).etcd.embedded.unwrap().agents;
+    assert_eq!(restarted(lost(servers())), ["agent1", "agent2"]);
+    assert!(restarted(lost(controllers())).is_empty());
+    assert!(restarted(servers().dead("node2").declared("node2")).is_empty());
+
+    let limited = with_agents(&lost(servers()).limit(&["node1", "agent2"]), Goal::Recover);
+    assert_eq!(limited.etcd.embedded.unwrap().agents, ["agent2"]);
+    let warning = "`--limit` excludes agent1: restart the agent there yourself".to_owned();
+    assert!(limited.warnings.contains(&warning), "{:?}", limited.warnings);
+}
+
+#[test]
+fn a_renewal_restarts_only_the_hosts_within_the_limit() {
+    let renewed = |limit: &[&str]| {
+        let lab = servers().each(&["node2", "node3"], expired).limit(limit);
+        let decision = with_agents(&lab, Goal::Renew { days: 30 });
+        let embedded = decision.etcd.embedded.unwrap();
+        (decision.action, [embedded.renew, embedded.agents].concat(), decision.warnings)
+    };
+    let (action, restarted, warnings) = renewed(&["node2", "agent1"]);
+    assert_eq!((action, restarted.join(",").as_str()), (Action::Renew, "node2,agent1"));
+    assert_eq!(
+        warnings,
+        [
+            "`--limit` excludes node3: restart the server there yourself",
+            "`--limit` excludes agent2: restart the agent there yourself"
+        ]
+    );
+    let (action, restarted, warnings) = renewed(&["node1", "agent1"]);
+    assert_eq!((action, restarted), (Action::Nothing, vec![]));
+    assert_eq!(warnings, ["`--limit` excludes node2 and node3: restart the server there yourself"]);
+}
+
+#[test]
+fn a_renewal_without_quorum_needs_every_server_that_is_due() {
+    let refused = |lab: Lab, host: &str| lab.hanging(host, &[LogSign::CertificateExpired]);
+    let lab = servers().each(&["node1", "node2", "node3"], refused).limit(&["node1"]);
+    let wanted = WantedCluster { goal: Goal::Renew { days: 30 }, ..lab.wanted() };
+    let refusal = decide(&wanted, &lab.status()).unwrap_err();
+    assert_eq!(refusal.reason, "`--limit` excludes node2 and node3, which must change too");
 }
 
 #[test]
@@ -86,9 +138,9 @@ fn a_member_leaves_for_good() {
     }
 }
 
-#[test]
-fn controllers_of_k0s_are_restarted_for_new_certificates() {
-    let ended = controllers().etcd("node2", |etcd| {
+/// Gives a host's member an expired certificate.
+fn expired(lab: Lab, host: &str) -> Lab {
+    lab.etcd(host, |etcd| {
         etcd.certificates = vec![Certificate {
             path: "/var/lib/k0s/pki/etcd/server.crt".into(),
             common_name: "etcd-server".into(),
@@ -99,7 +151,12 @@ fn controllers_of_k0s_are_restarted_for_new_certificates() {
             has_key: true,
             authority: None,
         }];
-    });
+    })
+}
+
+#[test]
+fn controllers_of_k0s_are_restarted_for_new_certificates() {
+    let ended = expired(controllers(), "node2");
     let mut wanted = ended.wanted();
     wanted.goal = Goal::Renew { days: 30 };
     let decision = decide(&wanted, &ended.status()).unwrap();

@@ -1,8 +1,10 @@
 //! Tests when a restore takes its data from a salvage.
 
+use super::join::wanting;
 use super::lab::{Lab, lab, three};
 use super::{decide, decision, refusal};
 use crate::decision::{Action, SnapshotFile, Verdict, WantedCluster};
+use crate::goal::Goal;
 use crate::guard::{Change, Guard};
 use crate::status::{Holes, LogSign, Salvage, Salvaged, StoredMoment};
 use crate::words::PLAY;
@@ -105,4 +107,14 @@ fn data_is_called_lost_only_if_it_was_examined_and_has_nothing() {
 fn a_given_snapshot_is_restored_and_a_quorum_replaces_the_member() {
     assert_eq!(salvage(&damaged(lab(1), "node1", 900, None).snapshot(7)).0, None);
     assert_eq!(decision(&damaged(three(), "node1", 900, None)).action, Action::Repair);
+}
+
+#[test]
+fn the_controllers_are_not_started_outside_the_limit() {
+    let lab = three().etcd("node1", |etcd| etcd.salvage_marks.unconfirmed = Some("holes".into()));
+    let mut case = wanting(Goal::Recover, &lab);
+    case.wanted.confirmed_repairs = vec!["controllers".to_owned()];
+    assert_eq!(case.decided().etcd.release, ["node2", "node3", "node1"]);
+    case.wanted.limit = Some(vec!["node1".to_owned(), "node2".to_owned()]);
+    assert_eq!(case.refused().reason, "`--limit` excludes node3, which must change too");
 }
