@@ -80,7 +80,7 @@ fn the_steps_after_an_interrupted_reset_are_repeated_once() {
 /// Decides for a cluster that also has the agents `agent1` and `agent2`.
 fn with_agents(lab: &Lab, goal: Goal) -> Decision {
     let agents = vec!["agent1".into(), "agent2".into()];
-    decide(&WantedCluster { agents, goal, ..lab.wanted() }, &lab.status()).unwrap()
+    decide(&WantedCluster { goal, agents, ..lab.wanted() }, &lab.status()).unwrap()
 }
 
 #[test]
