@@ -35,7 +35,7 @@ const OKD3: &str = "systemctl stop etcd
     systemctl daemon-reload";
 
 /// Lets a kubelet run etcd, as masters of OpenShift 3.10 do. `origin-node` stands for it: it runs the manifest in a PID
-/// namespace of its own, with programs that the host itself has not.
+/// namespace of its own, with programs that the host itself has not. `docker` is a stand-in that only has the image.
 const PODS: &str = r#"set -eu
     systemctl disable --now etcd
     rm /usr/lib/systemd/system/etcd.service
@@ -61,7 +61,9 @@ while sleep 1; do
     wait $!
 done
 END
-    chmod 0755 /usr/bin/origin-node
+    printf '%s\n' '#!/bin/sh' "[ \$1 != cp ] || exec cp $image/\${3##*/} \$4" \
+        'case $1 in image | create | rm) ;; *) exit 1 ;; esac' >/usr/bin/docker
+    chmod 0755 /usr/bin/origin-node /usr/bin/docker
     printf '%s\n' '[Service]' 'ExecStart=/usr/bin/origin-node' 'Restart=always' '[Install]' \
         'WantedBy=multi-user.target' >/etc/systemd/system/origin-node.service
     systemctl enable --now origin-node"#;

@@ -9,6 +9,7 @@
 
 mod archive;
 mod aws;
+mod binaries;
 mod changes;
 mod console;
 mod containers;
@@ -45,6 +46,7 @@ mod verify;
 
 pub use self::object_store::Access;
 pub use archive::Archive;
+pub use binaries::{BorrowedEtcd, binaries_next_to};
 pub use changes::{
     Burst, Entry, EtcdHosts, Follower, Log, Point, Replay, Shown, recorded, time, utc,
 };

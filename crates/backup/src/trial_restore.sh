@@ -15,6 +15,7 @@ if [ "$free" -lt $((kilobytes * 3)) ]; then
 fi
 cat >snapshot.db
 
+has_etcd_and_client || copy_etcd_from_image "$scratch" || :
 has_etcd || missing=etcd
 command -v etcdctl >/dev/null 2>&1 || missing=etcdctl
 if [ -n "${missing:-}" ]; then

@@ -28,12 +28,12 @@ pub struct Verification<'a> {
 }
 
 impl Verification<'_> {
-    /// Decrypts every part, and restores the snapshot on the host that `place` connects to.
+    /// Decrypts every part, and restores the snapshot on the first host with etcd's binaries that `place` connects to.
     ///
     /// Returns the snapshot's revision and the number of keys that etcd finds; `None` for a backup without a snapshot.
     pub async fn run(
         &self,
-        place: impl AsyncFn() -> Result<(Host, EtcdPaths), Failure>,
+        place: impl AsyncFn() -> Result<Vec<(Host, EtcdPaths)>, Failure>,
     ) -> Result<Option<(i64, u64)>, Failure> {
         let mut restored = None;
         for part in &self.backup.manifest.parts {
@@ -50,7 +50,7 @@ impl Verification<'_> {
     async fn snapshot(
         &self,
         part: &Part,
-        place: impl AsyncFn() -> Result<(Host, EtcdPaths), Failure>,
+        place: impl AsyncFn() -> Result<Vec<(Host, EtcdPaths)>, Failure>,
     ) -> Result<(i64, u64), Failure> {
         let directory = Temporary::new()?;
         let path = directory.path().join("snapshot.db");
@@ -70,18 +70,27 @@ impl Verification<'_> {
             return Err(Failure::from(empty)
                 .hint("if this etcd is new, as in a lab, write a key and take another backup"));
         }
-        let (host, paths) = place().await?;
-        let name = host.connection.host();
-        let keys = host.trial(&paths, &path).await.map_err(|error| {
-            let but = match error {
-                TrialError::NoBinary(_) => format!("was not tested: `{name}` has no etcd binaries"),
-                TrialError::Failed(reason) => format!("could not be tested on `{name}`: {reason}"),
-            };
-            let message =
-                format!("every part can be decrypted and is intact, but the restore {but}");
-            Failure::new(Kind::Unverified, message).hint(self.elsewhere)
-        })?;
-        Ok((found.revision, keys))
+        let mut without = Vec::new();
+        for (host, paths) in place().await? {
+            let name = host.connection.host();
+            match host.trial(&paths, &path).await {
+                Ok(keys) => return Ok((found.revision, keys)),
+                Err(TrialError::NoBinary(_)) => without.push(format!("`{name}`")),
+                Err(TrialError::Failed(reason)) => {
+                    return Err(
+                        self.untested(&format!("could not be tested on `{name}`: {reason}"))
+                    );
+                }
+            }
+        }
+        let have = if without.len() == 1 { "has" } else { "have" };
+        Err(self
+            .untested(&format!("was not tested: {} {have} no etcd binaries", without.join(", "))))
+    }
+
+    fn untested(&self, but: &str) -> Failure {
+        let message = format!("every part can be decrypted and is intact, but the restore {but}");
+        Failure::new(Kind::Unverified, message).hint(self.elsewhere)
     }
 }
 

@@ -5,6 +5,7 @@
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 pub mod data_dir;
+pub mod etcd_binaries;
 pub mod etcdctl;
 pub mod images;
 pub mod kube_layout;

@@ -7,6 +7,7 @@ use super::kube::facts::NodeFacts;
 use super::kube::status::{Certificate, KubeHost};
 use super::layout::{Layout, Origin};
 use super::paths::Deployment;
+use super::version::Version;
 mod data;
 mod evidence;
 mod history;
@@ -365,6 +366,33 @@ pub struct Tools {
     /// The etcd image, if the unit starts a Docker container.
     #[serde(default)]
     pub image: Option<String>,
+    /// The image that etcd runs, whether a unit, a kubelet or Docker starts it. The host may lack the image.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub runs: Option<String>,
+}
+
+impl Tools {
+    /// Returns the version in the tag of the image that etcd runs.
+    fn image_version(&self) -> Option<Version> {
+        let name = self.runs.as_deref()?.split('@').next()?.rsplit('/').next()?;
+        Version::parse(name.split_once(':')?.1)
+    }
+
+    /// Returns the version of etcd on this host: that of its binary, or else of its image.
+    pub(crate) fn server(&self) -> Option<Version> {
+        self.etcd.as_deref().and_then(Version::parse).or_else(|| self.image_version())
+    }
+
+    /// Adds the binaries in etcd's image, for a host whose runtime has that image. A step takes them out when it needs
+    /// them. Until then only the tag tells their version, and one without a version adds nothing.
+    #[must_use]
+    #[doc(hidden)] // internal
+    pub fn with_those_of_image(self) -> Self {
+        let Some(version) = self.image_version() else { return self };
+        let text = || Some(version.to_string());
+        let etcdutl = text().filter(|_| version.has_etcdutl()).or(self.etcdutl);
+        Self { etcd: text(), etcdctl: text(), etcdutl, ..self }
+    }
 }
 
 /// A problem recognized in etcd's log.

@@ -63,6 +63,11 @@ impl Version {
         (self.major, self.minor) < (3, 6)
     }
 
+    /// Whether this version comes with `etcdutl`.
+    pub(crate) fn has_etcdutl(self) -> bool {
+        (self.major, self.minor) >= (3, 5)
+    }
+
     /// Returns the major and minor version, such as `3.5`.
     pub fn short(self) -> String {
         format!("{}.{}", self.major, self.minor)

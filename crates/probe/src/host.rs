@@ -273,13 +273,15 @@ fn tools(lines: &[&str]) -> Tools {
         let text = lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))?;
         text.split_whitespace().next().map(str::to_owned)
     };
-    Tools {
+    let found = Tools {
         etcd: version("etcd"),
         etcdctl: version("etcdctl"),
         etcdutl: version("etcdutl"),
         etcdutl_path: version("at"),
         image: version("image"),
-    }
+        runs: version("runs"),
+    };
+    if lines.contains(&"in_image") { found.with_those_of_image() } else { found }
 }
 
 /// Returns the revision of a stopped member's database; `None` if `snapshot status` could not read the database.

@@ -8,7 +8,7 @@
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
 : inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
-: inputs "${active_state-}"
+: inputs "${active_state-} ${etcd_image-}"
 
 # Prints a small file. A final newline gives an empty last line.
 file() {
@@ -76,7 +76,9 @@ case $deployment in
 kubeadm | container) ;;
 *) [ -z "$image" ] || printf '|image %s\n' "$image" ;;
 esac
-! has_etcd || timeout 2 etcd --version 2>/dev/null | sed -n 's/^etcd Version: */|etcd /p'
+[ -z "$etcd_image" ] || printf '|runs %s\n' "$etcd_image"
+[ -n "$programs" ] || ! find_etcd_image || echo '|in_image'
+! has_etcd || etcd_version etcd | sed 's/^/|etcd /'
 server_etcd_version | sed 's/^/|etcd /'
 for tool in etcdctl etcdutl; do
 	! command -v $tool >/dev/null || timeout 2 $tool version 2>/dev/null | sed -n "s/^$tool version: */|$tool /p"

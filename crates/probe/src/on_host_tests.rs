@@ -151,21 +151,6 @@ fn a_pods_state_is_told_as_a_units() {
 }
 
 #[test]
-fn a_pods_programs_are_those_of_its_images_version() {
-    let host = Host::new();
-    host.write("kubernetes/manifests/etcd.yaml", MANIFEST);
-    let unpacked = host.directory.path().join("unpacked");
-    for (place, version) in [("1", "3.4.3"), ("2", "3.4.13")] {
-        for program in ["etcd", "etcdctl"] {
-            let path = host.place(&format!("unpacked/{place}/{program}"));
-            write_script(path, &format!("#!/bin/sh\necho 'etcd Version: {version}'\n"));
-        }
-    }
-    let script = format!("unpacked='{}/*'; pod_programs", unpacked.display());
-    assert_eq!(host.says(&script), unpacked.join("2").display().to_string());
-}
-
-#[test]
 fn another_installers_etcd_is_found_by_what_only_it_has() {
     let host = Host::new();
     let place = host.directory.path().display().to_string();

@@ -355,6 +355,16 @@ impl Session {
             .or_else(|error| self.usual(Problem::new(format!("host `{host}`: {error}"))))
     }
 
+    /// Returns the hosts that may have etcd's binaries, with their paths: the group `etcd`, then the control planes.
+    #[doc(hidden)] // internal
+    pub fn etcd_hosts(&self) -> Result<Vec<(String, EtcdPaths)>, Problem> {
+        use rrecover_model::groups::{CONTROL_PLANE, ETCD};
+        let groups = [ETCD].into_iter().chain(CONTROL_PLANE);
+        let names: IndexSet<String> =
+            groups.flat_map(|it| self.inventory.group_hosts(it)).collect();
+        names.into_iter().map(|name| self.paths(&name).map(|paths| (name, paths))).collect()
+    }
+
     #[doc(hidden)] // internal
     pub fn kube_paths(&self, host: &str) -> Result<KubePaths, Problem> {
         let found = self.rendered(host, &KubePaths::VARIABLES)?;

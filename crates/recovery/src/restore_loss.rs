@@ -2,7 +2,7 @@
 
 use super::consent::question;
 use super::run::Run;
-use rrecover_backup::{Api, Comparison, Difference, Host, Living, Material, Twin};
+use rrecover_backup::{Api, BorrowedEtcd, Comparison, Difference, Host, Living, Material, Twin};
 use rrecover_base::error::{Failure, Problem};
 use rrecover_model::decision::{Decision, WantedCluster};
 use rrecover_model::status::{ClusterStatus, HostStatus};
@@ -59,7 +59,10 @@ impl Run {
         let file = tokio::fs::File::open(snapshot).await.map_err(text)?;
         let size = file.metadata().await.map_err(text)?.len();
         let material = Material { files: 0, snapshot: size, host_keys: true };
-        let twin = Twin::open(host.clone(), (&etcd, &kube), material, file).await.map_err(text)?;
+        let members = self.session.etcd_hosts().map_err(told)?;
+        let borrowed = BorrowedEtcd::for_host(&host, &etcd, pool, &members).await?;
+        let twin = Twin::open(host.clone(), (&etcd, &kube), borrowed.as_ref(), material, file);
+        let twin = twin.await.map_err(text)?;
         let living = Api::Living(Living { host: &host, etcd: &etcd, kube: &kube });
         let api = Api::Twin(&twin);
         let compared = Comparison::of(&api, &living, false).await;

@@ -70,6 +70,7 @@ impl Session {
             match snapshot(Path::new(&path), digest.as_ref()) {
                 Ok(mut file) => {
                     date(&mut file);
+                    wanted.saved_binaries = backup::binaries_next_to(&file);
                     wanted.snapshot = Some(file);
                 }
                 Err(failure) if self.only_looks() => {

@@ -25,6 +25,7 @@ mod container_images;
 mod cross_sign;
 mod embedded_etcd;
 mod etcd_address;
+mod etcd_binaries;
 mod etcd_certificates;
 mod etcd_config;
 mod etcd_health;

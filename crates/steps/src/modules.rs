@@ -13,6 +13,7 @@ static STEPS: &[&dyn Module] = &[
     &crate::cross_sign::CrossSign,
     &crate::embedded_etcd::EmbeddedEtcd,
     &crate::etcd_address::EtcdAddress,
+    &crate::etcd_binaries::EtcdBinaries,
     &crate::etcd_config::EtcdConfig,
     &crate::etcd_health::EtcdHealth,
     &crate::etcd_member::EtcdMember,

@@ -68,6 +68,7 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
         map.into_iter().flat_map(Map::keys).map(String::as_str).collect()
     };
     let own = match module {
+        "etcd_binaries" => vec![Binary("tar"), RunDirectory],
         "etcd_config" => vec![Configuration, RunDirectory],
         "etcd_restore" => vec![MovableData, RunDirectory],
         "etcd_service" if text("state") == Some("started") => vec![Need::Unit],

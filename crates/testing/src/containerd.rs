@@ -16,6 +16,16 @@ fn digest(bytes: &[u8]) -> String {
     format!("sha256:{}", hex::encode(Sha256::digest(bytes)))
 }
 
+/// Describes a blob, as manifests and indexes do.
+fn blob(kind: &str, bytes: &[u8]) -> serde_json::Value {
+    json!({"mediaType": format!("{TYPE}.{kind}"), "digest": digest(bytes), "size": bytes.len()})
+}
+
+/// This machine's architecture, as images name it.
+fn architecture() -> String {
+    std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64")
+}
+
 /// Serves the images of `registry.test`, a name that only containerd's `hosts.toml` leads to.
 pub struct Registry {
     port: u16,
@@ -41,8 +51,10 @@ impl Registry {
                 let found = paths.lock().unwrap().get(path).cloned();
                 let status = if found.is_some() { "200 OK" } else { "404 Not Found" };
                 let body = found.unwrap_or_default();
+                let is_index = body.windows(11).take(512).any(|it| it == b"\"manifests\"");
+                let kind = if is_index { "index" } else { "manifest" };
                 let head = format!(
-                    "HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: {TYPE}.manifest.v1+json\r\n\
+                    "HTTP/1.1 {status}\r\nConnection: close\r\nContent-Type: {TYPE}.{kind}.v1+json\r\n\
                      Docker-Content-Digest: {}\r\nContent-Length: {}\r\n\r\n",
                     digest(&body),
                     body.len()
@@ -56,36 +68,64 @@ impl Registry {
 
     /// Adds `registry.test/NAME:1`, an image with one file, or moves that tag.
     pub fn push(&self, name: &str, file: &str) -> Pushed {
-        let mut header = tar::Header::new_ustar();
-        header.set_size(0);
-        header.set_mode(0o644);
-        header.set_uid(0);
-        header.set_gid(0);
-        let mut layer = tar::Builder::new(Vec::new());
-        layer.append_data(&mut header, file, &[][..]).unwrap();
-        let layer = layer.into_inner().unwrap();
-        let architecture =
-            std::env::consts::ARCH.replace("x86_64", "amd64").replace("aarch64", "arm64");
-        let rootfs = json!({"type": "layers", "diff_ids": [digest(&layer)]});
-        let config = json!({"architecture": architecture, "os": "linux", "rootfs": rootfs})
-            .to_string()
-            .into_bytes();
-        let blob = |kind, bytes: &[u8]| json!({"mediaType": format!("{TYPE}.{kind}"), "digest": digest(bytes), "size": bytes.len()});
+        let (manifest, pushed) = self.add_manifest(name, &architecture(), &[(file, &[])]);
+        self.paths.lock().unwrap().insert(format!("/v2/{name}/manifests/1"), manifest);
+        pushed
+    }
+
+    /// Adds `registry.test/NAME:TAG` in the shape of upstream's images: a layer for each file, and an index that also
+    /// has a platform which this machine can run too.
+    pub fn push_index(&self, name: &str, tag: &str, files: &[(&str, &[u8])]) {
+        let own = architecture();
+        let compatible = if own == "amd64" { "386" } else { "arm" };
+        let manifests = [&*own, compatible].map(|architecture| {
+            let mut entry =
+                blob("manifest.v1+json", &self.add_manifest(name, architecture, files).0);
+            entry["platform"] = json!({"architecture": architecture, "os": "linux"});
+            entry
+        });
+        let index = json!({"manifests": manifests, "schemaVersion": 2, "mediaType": format!("{TYPE}.index.v1+json")});
+        let index = index.to_string().into_bytes();
+        let paths =
+            [tag, &digest(&index)].map(|it| (format!("/v2/{name}/manifests/{it}"), index.clone()));
+        self.paths.lock().unwrap().extend(paths);
+    }
+
+    /// Adds an image without a tag, with a layer for each file, and returns its manifest.
+    fn add_manifest(
+        &self,
+        name: &str,
+        architecture: &str,
+        files: &[(&str, &[u8])],
+    ) -> (Vec<u8>, Pushed) {
+        let layer = |(path, content): &(&str, &[u8])| {
+            let mut header = tar::Header::new_ustar();
+            header.set_size(content.len() as u64);
+            header.set_mode(0o755);
+            header.set_uid(0);
+            header.set_gid(0);
+            let mut layer = tar::Builder::new(Vec::new());
+            layer.append_data(&mut header, path, *content).unwrap();
+            layer.into_inner().unwrap()
+        };
+        let layers: Vec<Vec<u8>> = files.iter().map(layer).collect();
+        let digests: Vec<String> = layers.iter().map(|it| digest(it)).collect();
+        let rootfs = json!({"type": "layers", "diff_ids": digests});
+        let config = json!({"architecture": architecture, "os": "linux", "rootfs": rootfs});
+        let config = config.to_string().into_bytes();
         let manifest = json!({
             "schemaVersion": 2,
             "mediaType": format!("{TYPE}.manifest.v1+json"),
             "config": blob("config.v1+json", &config),
-            "layers": [blob("layer.v1.tar", &layer)],
+            "layers": Vec::from_iter(layers.iter().map(|it| blob("layer.v1.tar", it))),
         });
         let manifest = manifest.to_string().into_bytes();
-        let pushed = Pushed { manifest: digest(&manifest), layer: digest(&layer) };
-        self.paths.lock().unwrap().extend([
-            (format!("/v2/{name}/manifests/1"), manifest.clone()),
-            (format!("/v2/{name}/manifests/{}", pushed.manifest), manifest),
-            (format!("/v2/{name}/blobs/{}", digest(&config)), config),
-            (format!("/v2/{name}/blobs/{}", pushed.layer), layer),
-        ]);
-        pushed
+        let pushed = Pushed { manifest: digest(&manifest), layer: digests[0].clone() };
+        let blobs = layers.into_iter().chain([config]);
+        let mut paths = self.paths.lock().unwrap();
+        paths.extend(blobs.map(|it| (format!("/v2/{name}/blobs/{}", digest(&it)), it)));
+        paths.insert(format!("/v2/{name}/manifests/{}", pushed.manifest), manifest.clone());
+        (manifest, pushed)
     }
 
     /// Removes every image.

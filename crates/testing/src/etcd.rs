@@ -26,19 +26,25 @@ impl Peers for Here {
     }
 }
 
-/// This machine, with one directory under the name of another.
+/// This machine, with directories under the names of others.
 #[derive(Debug, Clone)]
 pub struct Elsewhere {
     inner: LocalConnection,
-    from: String,
-    to: String,
+    moved: Vec<(String, String)>,
 }
 
 impl Elsewhere {
     /// What is asked about `from` is done at `to`.
     pub fn new(from: &Path, to: &Path) -> Self {
+        Self { inner: LocalConnection::new("elsewhere"), moved: Vec::new() }.then(from, to)
+    }
+
+    /// The same for a further directory.
+    #[must_use]
+    pub fn then(mut self, from: &Path, to: &Path) -> Self {
         let text = |path: &Path| path.to_str().unwrap().to_owned();
-        Self { inner: LocalConnection::new("elsewhere"), from: text(from), to: text(to) }
+        self.moved.push((text(from), text(to)));
+        self
     }
 }
 
@@ -49,9 +55,9 @@ impl Connection for Elsewhere {
     }
 
     async fn run(&self, mut command: rrecover_ssh::Command) -> Result<Output, TransportError> {
-        command.script = command.script.replace(&self.from, &self.to);
-        // Labs beside this test have programs there, some of them half copied.
-        command.script = command.script.replace("/var/lib/docker/", "/nonexistent/");
+        for (from, to) in &self.moved {
+            command.script = command.script.replace(from, to);
+        }
         self.inner.run(command).await
     }
 

@@ -55,7 +55,8 @@ impl PlaceArgs {
                 Ok(connection) => {
                     let host = Host { connection, run_as: pool.run_as(name) };
                     let (etcd, kube) = (session.paths(name)?, session.kube_paths(name)?);
-                    return Ok(ControlPlane { pool, host, etcd, kube, planes });
+                    let members = session.etcd_hosts()?;
+                    return Ok(ControlPlane { pool, host, etcd, kube, planes, members });
                 }
                 Err(error) => failure = Failure::new(Kind::Unreachable, error.to_string()),
             }

@@ -94,14 +94,14 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     Ok(ExitCode::SUCCESS)
 }
 
-/// Where the restore is tried.
-async fn place(args: &PlaceArgs) -> Result<(Host, EtcdPaths), Failure> {
+/// Where the restore may be tried.
+async fn place(args: &PlaceArgs) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let has_etcd = std::env::split_paths(&path).any(|directory| directory.join("etcd").is_file());
     if args.on.is_none() && (has_etcd || inventories(&args.target.sources.inventory).is_empty()) {
         let connection = Arc::new(LocalConnection::new("localhost"));
-        return Ok((Host { connection, run_as: None }, EtcdPaths::default()));
+        return Ok(vec![(Host { connection, run_as: None }, EtcdPaths::default())]);
     }
     let hint = |failure: Failure| failure.hint("`--on` accepts any host that has etcd's binaries");
-    Ok(args.reached().await.map_err(hint)?.swap_remove(0))
+    args.reached().await.map_err(hint)
 }

@@ -24,7 +24,7 @@ for file in $files; do
 done
 if ./etcd --version >/dev/null 2>&1; then
 	prepend_path "$scratch"
-elif ! has_etcd || ! etcd --version | grep -qF "etcd Version: $minor."; then
+elif ! { has_etcd || copy_etcd_from_image "$scratch"; } || ! is_of_minor etcd "$minor"; then
 	refuse "there is no etcd $minor, and no backup has one that runs there"
 fi
 # The first to go when memory ends.

@@ -3,8 +3,8 @@
 use super::{Material, Twin, TwinError};
 use crate::console::{Console, fetch};
 use crate::{
-    Api, Backup, Comparison, Content, Host, Identities, Living, Manifest, Part, Replay, Store,
-    Temporary, Trusted, manifest_in, opened,
+    Api, Backup, BorrowedEtcd, Comparison, Content, Host, Identities, Living, Manifest, Part,
+    Replay, Store, Temporary, Trusted, manifest_in, opened,
 };
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::decision::OpenedBackup;
@@ -50,6 +50,8 @@ pub struct ControlPlane {
     pub kube: KubePaths,
     /// All control planes of the inventory.
     pub planes: Vec<String>,
+    /// The hosts that may lend etcd's binaries to a control plane that has none.
+    pub members: Vec<(String, EtcdPaths)>,
 }
 
 impl ControlPlane {
@@ -61,7 +63,10 @@ impl ControlPlane {
     /// Opens a snapshot or a backup.
     pub async fn open(&self, source: &Source, console: &dyn Console) -> Result<Twin, Failure> {
         let twin = match source {
-            Source::Snapshot(path) => self.open_files(None, path, true).await?,
+            Source::Snapshot(path) => {
+                let borrowed = self.borrow(async || Ok(None)).await?;
+                self.open_files(borrowed, None, path, true).await?
+            }
             Source::Fetched(backup) | Source::Replayed(backup, _) => {
                 self.open_fetched(backup, true).await?
             }
@@ -112,12 +117,14 @@ impl ControlPlane {
     ) -> Result<Twin, Failure> {
         let snapshot = backup.snapshot.as_ref().ok_or_else(|| without_etcd(&backup.id))?;
         let files = self.of_plane(&backup.hosts, |host| &host.host);
-        self.open_files(files.map(|host| Path::new(&host.files)), Path::new(snapshot), host_keys)
-            .await
+        let (files, snapshot) = (files.map(|host| Path::new(&host.files)), Path::new(snapshot));
+        let borrowed = self.borrow(async || BorrowedEtcd::from_fetched(snapshot).await).await?;
+        self.open_files(borrowed, files, snapshot, host_keys).await
     }
 
     async fn open_files(
         &self,
+        borrowed: Option<BorrowedEtcd>,
         files: Option<&Path>,
         snapshot: &Path,
         host_keys: bool,
@@ -138,7 +145,7 @@ impl ControlPlane {
             }
             Ok(())
         };
-        self.start(material, fill).await
+        self.start(borrowed, material, fill).await
     }
 
     /// Opens a backup. One without keys is opened with those of the host, unless it has to do without.
@@ -165,7 +172,25 @@ impl ControlPlane {
             }
             Ok(())
         };
-        self.start(material, fill).await
+        let saved = async || BorrowedEtcd::from_stored(backup, identities, console).await;
+        self.start(self.borrow(saved).await?, material, fill).await
+    }
+
+    /// Gets etcd's binaries if this host has none: from an etcd host, or else from the backup with `saved`.
+    async fn borrow(
+        &self,
+        saved: impl AsyncFnOnce() -> Result<Option<BorrowedEtcd>, Failure>,
+    ) -> Result<Option<BorrowedEtcd>, Failure> {
+        let of_hosts = BorrowedEtcd::for_host(&self.host, &self.etcd, &self.pool, &self.members);
+        match of_hosts.await {
+            Ok(borrowed) => Ok(borrowed),
+            Err(why) => saved().await?.map(Some).ok_or_else(|| {
+                Failure::new(Kind::Refused, why).hint(
+                    "bring an etcd host online, use a backup with the tag `programs`, or install `etcd`, `etcdctl` and \
+                     `etcdutl` on this control plane",
+                )
+            }),
+        }
     }
 
     /// Of what a backup has of hosts, that of a control plane. Without one, the keys of the live host are taken.
@@ -175,6 +200,7 @@ impl ControlPlane {
 
     async fn start(
         &self,
+        borrowed: Option<BorrowedEtcd>,
         material: Material,
         fill: impl AsyncFnOnce(&mut DuplexStream) -> Result<(), Failure>,
     ) -> Result<Twin, Failure> {
@@ -185,7 +211,13 @@ impl ControlPlane {
             let _ = into.shutdown().await;
             filled
         };
-        let opening = Twin::open(self.host.clone(), (&self.etcd, &self.kube), material, from);
+        let opening = Twin::open(
+            self.host.clone(),
+            (&self.etcd, &self.kube),
+            borrowed.as_ref(),
+            material,
+            from,
+        );
         match tokio::join!(filling, opening) {
             (Err(failure), Ok(_) | Err(TwinError::Cut(_))) => Err(failure),
             (_, twin) => Ok(twin?),

@@ -1,9 +1,14 @@
 # shellcheck shell=sh
 # Finds this host's API server, its options and its keys, for start.sh. Follows on_host.sh, which finds etcd's binaries.
-#   written        the flags in the API server's manifest, one a line; `server_version` is that of its image
+#   written        the flags in the API server's manifest, one a line; `server_image` and `server_version` are its image
+#   etcd_bytes     the size of the `tar` of etcd's binaries that another host or a backup lends; 0 without one
 #   host_keys      `yes`: without a `tar` of a control plane's files, decrypt with this host's own keys
-: inputs "${bin_dir-} ${host_keys-} ${server_version-} ${unpacked-} ${written-}"
+: inputs "${bin_dir-} ${etcd_bytes-} ${host_keys-} ${image_name-} ${image_runtime-} ${server_image-} ${server_version-}"
+: inputs "${written-}"
 : outputs "${keys-} ${program-} ${same-}"
+
+# For each binary that the sandbox takes out of an image, a line `RUNTIME IMAGE NAME...`.
+in_images=
 
 set -eu
 umask 077
@@ -13,10 +18,18 @@ refuse() {
 	exit 1
 }
 
-for program in kubectl etcdctl; do
-	command -v "$program" >/dev/null 2>&1 || refuse "there is no $program on this host"
-done
-has_etcd || refuse "there is no etcd on this host"
+# take_from_image KIB NAME...: notes binaries of about that size in the image that was found last.
+take_from_image() {
+	more_room=$((more_room + $1))
+	shift
+	in_images=$(printf '%s\n' "$in_images" "$image_runtime $image_name $*")
+}
+
+command -v kubectl >/dev/null 2>&1 || refuse "there is no kubectl on this host"
+if [ "$etcd_bytes" = 0 ] && ! has_etcd_and_client; then
+	find_etcd_image || refuse "there is no etcd or no etcdctl on this host"
+	take_from_image 131072 etcd etcdctl etcdutl
+fi
 
 # Whether a process is the API server of this host: others in its containers belong to other clusters.
 is_ours() {
@@ -42,26 +55,21 @@ done
 # Its options as it runs, else as they are written.
 options() { if [ -n "$server" ]; then tr '\0' '\n' <"$server/cmdline"; else printf %s "$written"; fi; }
 
-# The program itself: in its container while that runs, else where a runtime has unpacked its image.
+# Prints the binary's path: in its container while that runs, else on the host if that has the manifest's version.
 server_program() {
 	if [ -n "$server" ] && found=$(readlink "$server/exe") && [ -x "$server/root$found" ]; then
 		echo "$server/root$found"
-		return
+	elif said=$(timeout 5 "$bin_dir/kube-apiserver" --version 2>/dev/null); then
+		# An operator may have moved the manifest away to stop it.
+		[ -n "$server_version" ] && [ "$said" != "Kubernetes v$server_version" ] || echo "$bin_dir/kube-apiserver"
 	fi
-	# An operator may have moved the manifest away to stop it.
-	version=${server_version:+v$server_version}
-	# shellcheck disable=SC2086 # patterns
-	for found in "$bin_dir" $unpacked; do
-		[ -x "$found/kube-apiserver" ] || continue
-		said=$(timeout 5 "$found/kube-apiserver" --version 2>/dev/null)
-		if [ "${said#Kubernetes }" = "${version:-${said#Kubernetes }}" ]; then
-			echo "$found/kube-apiserver"
-			return
-		fi
-	done
 }
 program=$(server_program)
-[ -n "$program" ] || refuse "there is no kube-apiserver on this host"
+if [ -z "$program" ]; then
+	find_image "$server_image" || refuse "there is no kube-apiserver on this host, and no image of it"
+	take_from_image 196608 kube-apiserver
+	program=kube-apiserver
+fi
 
 # What decides where objects are in etcd, and which kinds there are.
 same=$(options | grep -E '^--(etcd-prefix|feature-gates|runtime-config|service-cluster-ip-range|service-node-port-range)=' || :)

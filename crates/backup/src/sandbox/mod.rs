@@ -1,6 +1,6 @@
 //! Runs a sandbox on a snapshot: etcd and an API server of the cluster's own version.
 //!
-//! The sandbox runs in its own Linux namespaces on a control plane, which has the binaries. It has only a loopback
+//! The sandbox runs in its own Linux namespaces on a control plane, which has the API server. It has only a loopback
 //! network, no controllers, and its files in memory. rrecover sends a heartbeat every second. If the heartbeats stop
 //! or any process is killed, the sandbox exits, and the kernel frees all its resources.
 
@@ -11,14 +11,14 @@ mod tests;
 
 pub use control_plane::{ControlPlane, Source};
 
-use super::Host;
+use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_model::distribution::kubespray::defaults;
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::layout::{KubeLayout, Layout};
 use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::{CA, PREAMBLE, variables};
+use rrecover_model::script::{CA, IMAGE, PREAMBLE, variables};
 use rrecover_probe::relay::Piped;
 use rrecover_probe::server_layout;
 use rrecover_ssh::files::words;
@@ -89,10 +89,11 @@ pub struct Twin {
 }
 
 impl Twin {
-    /// Starts one on `host` from what `from` gives.
+    /// Starts one on `host` from what `from` gives. A host without etcd's binaries needs `borrowed` ones.
     pub async fn open(
         host: Host,
         (etcd, kube): (&EtcdPaths, &KubePaths),
+        borrowed: Option<&BorrowedEtcd>,
         material: Material,
         from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
@@ -102,8 +103,20 @@ impl Twin {
             .await
             .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
         let preamble = layout.script();
-        let script = script(name, etcd, layout, material);
-        Self::start(host, (preamble, script), material.files + material.snapshot, from).await
+        let (etcd_bytes, binaries): (_, Box<dyn AsyncRead + Send + Unpin>) = match borrowed {
+            Some(borrowed) => {
+                let cut = |error: std::io::Error| TwinError::Cut(error.to_string());
+                borrowed
+                    .open()
+                    .await
+                    .map(|(bytes, file)| (bytes, Box::new(file) as _))
+                    .map_err(cut)?
+            }
+            None => (0, Box::new(tokio::io::empty())),
+        };
+        let script = script(name, etcd, layout, (etcd_bytes, material));
+        let length = etcd_bytes + material.files + material.snapshot;
+        Self::start(host, (preamble, script), length, binaries.chain(from)).await
     }
 
     /// Starts one with the binary of the server `unit` on `host`, from the `bytes` bytes of a SQLite database. `own` is
@@ -118,7 +131,8 @@ impl Twin {
         let material = Material { files: 0, snapshot: bytes, host_keys: false };
         let located = format!("locate_server {}\nprepare_sandbox\n", quote(unit));
         let script =
-            [PREAMBLE, &server_layout(), own, &located, &settings(material, own), START].concat();
+            [PREAMBLE, &server_layout(), own, &located, &settings(0, material, own), START]
+                .concat();
         Self::start(host, (PREAMBLE.to_owned(), script), bytes, from).await
     }
 
@@ -205,33 +219,40 @@ impl Drop for Twin {
     }
 }
 
-fn script(host: &str, etcd: &EtcdPaths, kube: Box<KubeLayout>, material: Material) -> String {
+fn script(
+    host: &str,
+    etcd: &EtcdPaths,
+    kube: Box<KubeLayout>,
+    (etcd_bytes, material): (u64, Material),
+) -> String {
     let server = kube.pod("kube-apiserver").cloned().unwrap_or_default();
     let flags = server.flags.iter().flat_map(|(name, value)| ["--", name, "=", value, "\n"]);
     let of_pod = [
         ("written", flags.collect()),
+        ("server_image", server.image.clone()),
         ("server_version", server.version().unwrap_or_default().to_owned()),
     ];
     Layout { kubernetes: Some(kube), ..Layout::declared(etcd) }.script(etcd, host)
         + &variables(&of_pod)
-        + &settings(material, "")
+        + &settings(etcd_bytes, material, "")
         + HOST
         + START
 }
 
 /// Returns the variables of `start.sh`. `own` is a distribution's script that replaces etcd and the API server.
-fn settings(material: Material, own: &str) -> String {
+fn settings(etcd_bytes: u64, material: Material, own: &str) -> String {
     variables(&[
         // A server unpacks its binaries.
         ("more_room", if own.is_empty() { "0" } else { "409600" }.to_owned()),
         // The sandbox has a network of its own, in which clients need no options.
         ("etcd_port", defaults::ETCD_CLIENT_PORT.to_string()),
         ("server_port", defaults::API_PORT.to_string()),
+        ("etcd_bytes", etcd_bytes.to_string()),
         ("files_bytes", material.files.to_string()),
         ("bytes", material.snapshot.to_string()),
         ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
-        ("sealed", [CA, SCRATCH_ETCD, own, SEALED].concat()),
+        ("sealed", [PREAMBLE, CA, IMAGE, SCRATCH_ETCD, own, SEALED].concat()),
     ])
 }
 

@@ -1,11 +1,11 @@
 # shellcheck shell=sh
 # Runs the sandbox, as the first process of its namespaces. When this script exits for any reason, the kernel kills all
-# other processes in them and discards their mounts. start.sh sets the variables. Follows scratch_etcd.sh.
+# other processes in them and discards their mounts. start.sh sets the variables. Follows scratch_etcd.sh and image.sh.
 #
 # Prints `lacks FILE` if the received files lack the encryption keys, and `ready PROCESS` when the API server answers.
 # After the snapshot, each byte on standard input is a heartbeat of the client.
 : inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
-: inputs "${etcd_pid-} ${etcd_port-} ${root_flags-} ${server_port-}"
+: inputs "${etcd_bytes-} ${etcd_pid-} ${etcd_port-} ${in_images-} ${root_flags-} ${server_port-}"
 : outputs "${extra_url-} ${scratch-} ${seconds-}"
 
 set -eu
@@ -32,6 +32,15 @@ echo 1000 >/proc/self/oom_score_adj
 ip link set lo up
 # As the host counts it: /proc is still the host's.
 read -r process _ </proc/self/stat
+
+# The binaries that the host has only in an image, or not at all.
+mkdir bin
+prepend_path /mnt/bin
+[ "$etcd_bytes" = 0 ] || head -c "$etcd_bytes" | { tar -C bin -xf - && cat >/dev/null; }
+# shellcheck disable=SC2034,SC2086 # copy_from_image reads them; several names
+printf '%s\n' "${in_images-}" | while read -r image_runtime image_name names; do
+	[ -z "$names" ] || copy_from_image /mnt/bin $names || { echo "cannot take $names out of the image $image_name" >&2 && exit 1; }
+done
 
 # The keys that were saved with the snapshot. Mounts and links may give the file another directory or name on the host.
 saved_keys() {

@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Checks that this host has the tools and the memory for a sandbox, and starts it. Variables:
-#   files_bytes    the size of the `tar` of a control plane's files that comes first on standard input; 0 if none does
+#   etcd_bytes     the size of the `tar` of etcd's binaries that comes first on standard input; 0 if none does
+#   files_bytes    the same for the `tar` of a control plane's files, which follows it
 #   bytes          the size of the snapshot, which comes next
 #   more_room      the KiB that it needs besides
 #   lifetime       the seconds after which the sandbox stops by itself
@@ -20,7 +21,7 @@ for tool in unshare nsenter ip mount timeout; do
 done
 
 # In KiB. The snapshot, the database that is made of it, and the log that etcd allocates ahead; then the two programs.
-room=$(((bytes * 2 + files_bytes) / 1024 + 204800 + more_room))
+room=$(((bytes * 2 + files_bytes + etcd_bytes) / 1024 + 204800 + more_room))
 programs=$((1024 * 1024))
 free=$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)
 # A control plane that has lost its memory is worse off than one without a sandbox.
@@ -46,6 +47,7 @@ for pair in MemoryMax:CPUWeight=10 MemoryLimit:CPUShares=100; do
 done
 kill=
 if unshare --help | grep -q -e --kill-child; then kill=--kill-child; fi
-export program same keys manifest_dir files_bytes bytes room disk lifetime etcd_port server_port
+export in_images image_bin_dir runtime runtime_socket
+export program same keys manifest_dir etcd_bytes files_bytes bytes room disk lifetime etcd_port server_port
 # shellcheck disable=SC2086 # one word or none
 exec "$@" unshare --mount --net --ipc --pid --fork $kill sh -c "$sealed"

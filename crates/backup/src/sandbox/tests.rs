@@ -1,11 +1,11 @@
 //! Tests the sandbox with a real etcd and stand-ins for Kubernetes; `tests/kubernetes/sandbox.rs` uses the real thing.
 
-use super::{Host, Material, Twin};
+use super::{BorrowedEtcd, Host, Material, Twin};
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::{Input, LocalConnection, Sink};
 use rrecover_testing::etcd::Cluster;
-use rrecover_testing::newest_etcd;
+use rrecover_testing::{newest_etcd, write_script};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::sync::Arc;
 
@@ -25,7 +25,7 @@ done
 exec "$@"
 "#;
 
-async fn opens(version: &str, authentication: bool) {
+async fn opens(version: &str, authentication: bool, borrows: bool) {
     let cluster = Cluster::start(version, 1);
     let etcdctl = |line: &str| cluster.etcdctl(0, &line.split(' ').collect::<Vec<_>>()).unwrap();
     let (bin, file) = (cluster.directory.path().join("bin"), cluster.directory.path().join("db"));
@@ -40,7 +40,11 @@ async fn opens(version: &str, authentication: bool) {
     etcdctl(&save);
     std::fs::create_dir(&bin).unwrap();
     for binary in std::fs::read_dir(&cluster.bin).unwrap().map(Result::unwrap) {
-        symlink(binary.path(), bin.join(binary.file_name())).unwrap();
+        match borrows {
+            // These hide the binaries of this machine.
+            true => write_script(bin.join(binary.file_name()), "#!/bin/sh\nexit 1\n"),
+            false => symlink(binary.path(), bin.join(binary.file_name())).unwrap(),
+        }
     }
     for (name, script) in
         [("kube-apiserver", API_SERVER), ("kubectl", "#!/bin/sh\n"), ("systemd-run", SYSTEMD_RUN)]
@@ -53,9 +57,16 @@ async fn opens(version: &str, authentication: bool) {
     let material = Material { files: 0, snapshot: snapshot.len() as u64, host_keys: false };
     let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
     let etcd = EtcdPaths { bin_dir: bin.display().to_string(), ..EtcdPaths::default() };
-    let twin =
-        Twin::open(host, (&etcd, &KubePaths::default()), material, &*snapshot).await.unwrap();
-    let read = twin.run("etcdctl get key --print-value-only", Input::Empty, Sink::Capture);
+    let member = EtcdPaths { bin_dir: cluster.bin.display().to_string(), ..EtcdPaths::default() };
+    let borrowed =
+        if borrows { BorrowedEtcd::from_host(&host, &member).await.unwrap() } else { None };
+    let paths = (&etcd, &KubePaths::default());
+    let twin = Twin::open(host, paths, borrowed.as_ref(), material, &*snapshot).await.unwrap();
+    let read = twin.run(
+        "PATH=/mnt/bin:$PATH etcdctl get key --print-value-only",
+        Input::Empty,
+        Sink::Capture,
+    );
     assert_eq!(read.await.unwrap().stdout_text(), "value\n");
     let limits = std::fs::read_to_string(bin.join("systemd-run.properties")).unwrap();
     assert!(limits.contains("=MemoryMax=") && limits.contains("=CPUWeight=10\n"), "{limits}");
@@ -67,6 +78,11 @@ async fn a_snapshot_opens_with_and_without_authentication() {
     for (version, authentication) in
         [(newest_etcd(), false), (newest_etcd(), true), ("3.5", true), ("3.4", true)]
     {
-        opens(version, authentication).await;
+        opens(version, authentication, false).await;
     }
+}
+
+#[tokio::test]
+async fn a_control_plane_without_etcd_borrows_the_binaries_of_an_etcd_host() {
+    opens(newest_etcd(), false, true).await;
 }

@@ -94,7 +94,9 @@ pub fn script_of(
     args: &Args,
 ) -> Result<HostScript, ModuleError> {
     let script = layout.script(&paths(context, args)?, context.connection.host());
-    Ok(HostScript::default().then(&script))
+    // A check writes nothing, not even a copy of the binaries in etcd's image.
+    let supply = if context.check { "" } else { "supply_programs" };
+    Ok(HostScript::default().then(&script).then(supply))
 }
 
 /// The layout of the task's host as it is now: earlier tasks may have changed what the run has probed.

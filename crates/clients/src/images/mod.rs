@@ -6,6 +6,7 @@ pub use name::whole;
 
 use rrecover_ssh::Output;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 /// The exit code of `timeout` when the time is over.
 const TIMED_OUT: i32 = 124;
@@ -105,6 +106,12 @@ impl Images {
 fn is_id(name: &str) -> bool {
     let is_hex = name.len() >= 12 && name.bytes().all(|it| it.is_ascii_hexdigit());
     is_hex || name.starts_with("sha256:") || name == "-"
+}
+
+/// Whether this entry of an archive is the archive of one image, as `save_each` in `images.sh` names them.
+pub fn is_inner_archive(path: &Path) -> bool {
+    let name = path.to_string_lossy();
+    name.trim_start_matches("./").strip_suffix(".tar").is_some_and(|it| it.parse::<u32>().is_ok())
 }
 
 /// Returns why a runtime's client has failed: the last line of its standard error.

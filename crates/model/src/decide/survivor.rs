@@ -7,7 +7,7 @@ use crate::decision::{Remedy, ToolSource};
 use crate::distribution::{Distribution, Manager};
 use crate::etcd_view::{EtcdNode, EtcdView, rank, seen};
 use crate::quorum_options::{QuorumOptions, is_survivor, survivors};
-use crate::status::{DataContent, EtcdHost, LeftoverKind, Unit};
+use crate::status::{DataContent, EtcdHost, LeftoverKind, Tools, Unit};
 use crate::version::Version;
 use std::cmp::Reverse;
 
@@ -55,8 +55,12 @@ pub(super) fn choose<'p, 'a>(
     }
     let mut survivors = survivors(view);
     if view.snapshot.is_some() {
-        // A snapshot can be restored on any host of the group `etcd` that has the tools.
-        let able = |node: &&EtcdNode<'a>| node.in_etcd() && node.etcd().is_some_and(can_restore);
+        // A snapshot can be restored on any host of the group `etcd` that has the tools, or else that can get them.
+        let has = |node: &EtcdNode<'a>| node.etcd().is_some_and(can_restore);
+        let gets = |node: &EtcdNode<'a>| node.etcd().is_some_and(|etcd| can_borrow(view, etcd));
+        let is_any = view.nodes.iter().any(|node| node.in_etcd() && has(node));
+        let able =
+            |node: &&EtcdNode<'a>| node.in_etcd() && if is_any { has(node) } else { gets(node) };
         let fresh = view.nodes.iter().filter(|node| !is_survivor(node)).filter(able);
         if survivors.iter().any(able) || fresh.clone().next().is_some() {
             survivors.retain(able);
@@ -111,7 +115,9 @@ fn nothing_left(view: &EtcdView<'_>) -> RefusalBuilder {
     };
     let nodes: Vec<&EtcdNode<'_>> = view.nodes.iter().collect();
     let back = QuorumOptions::of(view).comeback(view).map(|back| back.advice().into());
-    let able = |node: &EtcdNode<'_>| node.in_etcd() && node.etcd().is_some_and(can_restore);
+    let able = |node: &EtcdNode<'_>| {
+        node.in_etcd() && node.etcd().is_some_and(|it| can_restore(it) || can_borrow(view, it))
+    };
     let versioned = |node: &&EtcdNode<'_>| {
         node.in_etcd() && node.etcd().is_some_and(|etcd| etcd.tools.etcd.is_some())
     };
@@ -199,17 +205,21 @@ pub(super) fn db_bytes(node: &EtcdNode<'_>) -> u64 {
 
 /// Returns the host's restore tool and its version, which must match the etcd server's minor version.
 pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
+    tool_among(&etcd.tools)
+}
+
+fn tool_among(tools: &Tools) -> Result<(&'static str, Version), String> {
     let version = |text: &Option<String>| text.as_deref().and_then(Version::parse);
-    let server = version(&etcd.tools.etcd).ok_or("there is no `etcd` binary")?;
+    let server = version(&tools.etcd).ok_or("there is no `etcd` binary")?;
     // `etcdctl` is needed to query the restored member.
-    if etcd.tools.etcdctl.is_none() {
+    if tools.etcdctl.is_none() {
         return Err("there is no `etcdctl` binary".to_owned());
     }
     let fits = |tool: &Version| tool.same_minor(server);
-    if let Some(tool) = version(&etcd.tools.etcdutl).filter(fits) {
+    if let Some(tool) = version(&tools.etcdutl).filter(fits) {
         return Ok(("etcdutl", tool));
     }
-    let etcdctl = version(&etcd.tools.etcdctl).filter(|tool| tool.etcdctl_restores());
+    let etcdctl = version(&tools.etcdctl).filter(|tool| tool.etcdctl_restores());
     if let Some(tool) = etcdctl.filter(fits) {
         return Ok(("etcdctl", tool));
     }
@@ -219,32 +229,67 @@ pub(super) fn tool(etcd: &EtcdHost) -> Result<(&'static str, Version), String> {
     };
     Err(format!(
         "etcd is {server}, {}, {}",
-        has("etcdutl", &etcd.tools.etcdutl),
-        has("etcdctl", &etcd.tools.etcdctl)
+        has("etcdutl", &tools.etcdutl),
+        has("etcdctl", &tools.etcdctl)
     ))
 }
 
 /// Describes the missing restore tools and their version. Also returns the matching pronoun: "it" or "them".
 pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
-    let version = etcd.tools.etcd.as_deref().unwrap_or("of the server's version");
-    match etcd.tools.etcdctl {
-        Some(_) => (format!("`etcdutl` {version}"), "it"),
-        None => (format!("`etcdctl` and `etcdutl` {version}"), "them"),
+    let tools = &etcd.tools;
+    let version = tools.etcd.clone().or(tools.server().map(|it| it.to_string()));
+    let version = version.as_deref().unwrap_or("of the server's version");
+    match (&tools.etcd, &tools.etcdctl) {
+        (None, _) if tools.runs.is_some() => {
+            (format!("`etcd`, `etcdctl` and `etcdutl` {version}"), "them")
+        }
+        (_, Some(_)) => (format!("`etcdutl` {version}"), "it"),
+        (_, None) => (format!("`etcdctl` and `etcdutl` {version}"), "them"),
     }
 }
 
-/// Finds an `etcdutl` with the server's minor version on another host.
+/// Finds the binaries that a host lacks, of its server's minor version: on another host, or else in the backup. Returns
+/// the restore tool and its version too.
 pub(super) fn tool_elsewhere(
     view: &EtcdView<'_>,
     etcd: &EtcdHost,
-) -> Option<(Version, ToolSource)> {
-    let server = Version::parse(etcd.tools.etcd.as_deref()?)?;
-    view.status.hosts.iter().find_map(|(host, status)| {
-        let tools = &status.etcd.as_ref()?.tools;
-        let version = Version::parse(tools.etcdutl.as_deref()?)?;
-        let source = ToolSource { host: host.clone(), path: tools.etcdutl_path.clone()? };
-        version.same_minor(server).then_some((version, source))
+) -> Option<(&'static str, Version, ToolSource)> {
+    let (own, server) = (&etcd.tools, etcd.tools.server()?);
+    let image = own.runs.clone().filter(|_| own.etcd.is_none());
+    let source = ToolSource { version: server.to_string(), image, ..ToolSource::default() };
+    let with = |theirs: &Tools| {
+        let fits = |text: &&String| Version::parse(text).is_some_and(|it| it.same_minor(server));
+        let either = |of: fn(&Tools) -> &Option<String>| {
+            of(own).iter().chain(of(theirs)).find(fits).cloned()
+        };
+        let (etcd, etcdctl) = (either(|it| &it.etcd), either(|it| &it.etcdctl));
+        let etcdutl = either(|it| &it.etcdutl);
+        tool_among(&Tools { etcd, etcdctl, etcdutl, ..Tools::default() }).ok()
+    };
+    let of_peer = view.status.hosts.iter().find_map(|(host, status)| {
+        let peer = status.etcd.as_ref().filter(|peer| !is_of_other_architecture(etcd, peer))?;
+        let (tool, version) = with(&peer.tools)?;
+        let path = peer.tools.etcdutl_path.clone().unwrap_or_default();
+        Some((tool, version, ToolSource { host: host.clone(), path, ..source.clone() }))
+    });
+    of_peer.or_else(|| {
+        // Only the step can tell which version a backup has.
+        let archives = Some(view.wanted.archives_of_binaries()).filter(|it| !it.is_empty())?;
+        let tool = if server.has_etcdutl() { "etcdutl" } else { "etcdctl" };
+        Some((tool, server, ToolSource { archives, ..source }))
     })
+}
+
+/// Whether two hosts are known to be unable to run each other's binaries.
+fn is_of_other_architecture(one: &EtcdHost, other: &EtcdHost) -> bool {
+    let of = |etcd: &EtcdHost| {
+        etcd.layout.as_ref().map(|it| it.architecture.clone()).filter(|it| !it.is_empty())
+    };
+    of(one).zip(of(other)).is_some_and(|(one, other)| one != other)
+}
+
+fn can_borrow(view: &EtcdView<'_>, etcd: &EtcdHost) -> bool {
+    tool_elsewhere(view, etcd).is_some() && !etcd.data.read_only
 }
 
 fn can_restore(etcd: &EtcdHost) -> bool {

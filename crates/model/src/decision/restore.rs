@@ -27,7 +27,7 @@ pub struct Restore {
     pub snapshot: Option<SnapshotFile>,
     /// The restore tool: `etcdutl` if it exists, otherwise an `etcdctl` old enough to support restores.
     pub tool: String,
-    /// The host and path from which the tool is copied, if this host lacks it.
+    /// Where etcd's binaries are copied from, if this host lacks some.
     #[serde(default)]
     pub tool_from: Option<ToolSource>,
     /// The amount by which the revision is bumped; 0 if the tool does not support that.
@@ -55,13 +55,22 @@ pub struct Restore {
     pub in_place: Vec<String>,
 }
 
-/// The location of a binary on another host.
+/// Where a host gets those of etcd's binaries that it lacks: from another host, or from a backup.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ToolSource {
-    /// The host's inventory name.
+    /// The other host's inventory name; empty for a backup.
     pub host: String,
-    /// The binary's path on that host.
+    /// The path of `etcdutl` on that host; empty if it has none outside an image.
     pub path: String,
+    /// The backup's archives of binaries and images, on this machine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub archives: Vec<String>,
+    /// The version of etcd on the host that gets the binaries.
+    #[serde(default)]
+    pub version: String,
+    /// The image that etcd runs, if the host lacks that too.
+    #[serde(default)]
+    pub image: Option<String>,
 }
 
 /// The locations of etcd's files on one host.

@@ -29,6 +29,10 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub saved_files: Option<SavedFiles>,
+    /// The archives of binaries and images of the backup that `snapshot` is from.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub saved_binaries: Vec<String>,
     /// `rr_fence_confirmed`: the hosts that the operator has confirmed to be powered off.
     pub fenced: Vec<String>,
     /// `rr_restore_from`: the host whose data the operator has chosen to keep.
@@ -146,6 +150,14 @@ pub struct Baseline {
 pub type Wanted = WantedCluster;
 
 impl WantedCluster {
+    /// Returns the paths of the archives of binaries and images in the backup that this run has opened, if any.
+    pub(crate) fn archives_of_binaries(&self) -> Vec<String> {
+        let of_repairs = self.saved_files.iter().flat_map(|saved| {
+            saved.images.iter().chain(saved.programs.iter().map(|archive| &archive.path))
+        });
+        self.saved_binaries.iter().chain(of_repairs).cloned().collect()
+    }
+
     /// Returns the desired state of the etcd cluster for Kubernetes events, without nodes or load balancers. Returns
     /// `None` if the goal does not affect that cluster.
     #[must_use]

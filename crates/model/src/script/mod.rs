@@ -10,6 +10,12 @@ use rrecover_base::quote;
 /// The shell script that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
 const ON_HOST: &str = include_str!("on_host.sh");
 
+/// Defines the shell functions that supply etcd's binaries where they are only in an image.
+const ETCD_BINARIES: &str = include_str!("etcd_binaries.sh");
+
+/// Defines the shell functions `find_image` and `copy_from_image`, which ask the container runtime.
+pub const IMAGE: &str = include_str!("image.sh");
+
 /// Defines the shell functions `ca_key_of` and `certificate_of`, which find a CA's key and matching certificate.
 pub const CA: &str = include_str!("ca.sh");
 
@@ -80,6 +86,6 @@ impl Layout {
             ("wal_dir", self.wal_dir.as_deref().unwrap_or_default()),
             ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
         ];
-        kube.script() + &variables(&inputs) + &shell::etcd() + CA + ON_HOST
+        kube.script() + &variables(&inputs) + &shell::etcd() + CA + ON_HOST + IMAGE + ETCD_BINARIES
     }
 }

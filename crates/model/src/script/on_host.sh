@@ -16,23 +16,16 @@
 # and the function adapt_etcd, which runs the `etcd.sh` of each distribution.
 : inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-} ${etcd_bin_dir-}"
 : inputs "${host-} ${image_bin_dir-} ${manifest-} ${pod_cert_dir-} ${pod_image-} ${pod_log_dir-} ${pod_settings-}"
-: inputs "${runtime_root-}"
 : outputs "${ca_key-} ${client_ca-} ${client_certificate-} ${client_key-} ${has_operator-} ${instance-}"
-: outputs "${server_etcd_unit-} ${server_files-}"
+: outputs "${etcd_image-} ${server_etcd_unit-} ${server_files-}"
 
 prepend_path "${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir"
 export ETCDCTL_API=3
 
 # Moving the manifest here stops the pod: the kubelet runs every manifest in its own directory.
 stopped_manifest=/var/lib/rrecover/stopped/etcd.yaml
-# Binaries copied from the image, for use while the pod is not running.
+# Binaries copied from the image, for use while the container is not running. The file `image` there names that image.
 kept_programs=/var/lib/rrecover/etcd
-# Where containerd, CRI-O and Docker unpack the binaries of images.
-unpacked=
-for root in ${runtime_root:+"$runtime_root" "$runtime_root/containerd/daemon"} /var/lib/containerd /var/lib/docker \
-	/var/lib/docker/containerd/daemon /var/lib/containers/storage; do
-	unpacked="$unpacked $root/io.containerd.snapshotter.v1.*/snapshots/*/fs$image_bin_dir $root/overlay*/*/diff$image_bin_dir"
-done
 
 # Last in PATH: binaries that a run copied here because the host had none.
 append_path "$kept_programs"
@@ -298,8 +291,12 @@ etcd_log() {
 	fi
 }
 
-# Prints the directory of the container's binaries: inside the running container, or else the saved copy, or else the
-# runtime's unpacked image.
+# Print the version of an etcd binary, and the version in the tag of etcd's image.
+etcd_version() { timeout 2 "$1" --version 2>/dev/null | sed -n 's/^etcd Version: *//p'; }
+image_version() { printf '%s\n' "$etcd_image" | sed -n 's/.*:v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p'; }
+
+# Prints the directory of the container's binaries: inside the running container, or else the saved copy. Without
+# either, etcd_binaries.sh takes them out of the image.
 pod_programs() {
 	process=$(pod_process)
 	for found in "$image_bin_dir" /usr/bin; do
@@ -308,23 +305,13 @@ pod_programs() {
 			return
 		fi
 	done
-	[ -n "$image" ] || return 0
-	# Docker knows the layers of a stopped container, whatever its image is called and wherever it keeps them.
-	if [ "$deployment" = container ]; then
-		for found in $(docker inspect --format '{{.GraphDriver.Data.LowerDir}}' etcd 2>/dev/null | tr : ' '); do
-			[ ! -x "$found$image_bin_dir/etcdctl" ] || { echo "$found$image_bin_dir" && return; }
-		done
+	[ -n "$etcd_image" ] && [ -x "$kept_programs/etcd" ] || return 0
+	if { read -r found <"$kept_programs/image"; } 2>/dev/null && [ "$found" = "$etcd_image" ]; then
+		echo "$kept_programs"
+		return
 	fi
-	version=$(printf '%s\n' "$image" | sed -n 's/.*:v\{0,1\}\([0-9]*\.[0-9]*\.[0-9]*\).*/\1/p')
-	# shellcheck disable=SC2086 # patterns
-	for found in "$kept_programs" $unpacked; do
-		[ -x "$found/etcdctl" ] || continue
-		said=$(timeout 2 "$found/etcd" --version 2>/dev/null | sed -n 's/^etcd Version: *//p')
-		if [ -n "$said" ] && [ "$said" = "${version:-$said}" ]; then
-			echo "$found"
-			return
-		fi
-	done
+	version=$(image_version) said=$(etcd_version "$kept_programs/etcd")
+	[ -z "$said" ] || [ "$said" != "${version:-$said}" ] || echo "$kept_programs"
 }
 
 # The container's binaries come first in PATH: those on the host may be of another version.
@@ -336,9 +323,10 @@ elif [ "$deployment" = container ]; then
 else
 	image=$(docker_image)
 fi
+etcd_image=$image programs=''
 if [ -n "$pod$image" ]; then
 	programs=$(pod_programs)
-	prepend_path "${programs:+$programs:}$kept_programs"
+	prepend_path "${programs:+$programs:$kept_programs}"
 	# The kubelet manages a pod's image, so `image` is cleared for pods that are not kubeadm's.
 	[ -z "$pod" ] || [ "$deployment" = kubeadm ] || image=
 fi
@@ -358,7 +346,13 @@ has_v2() {
 	esac
 }
 
-# Whether `etcd` is the real binary, and not a wrapper script that would start a container.
+# Whether `etcd` is the real binary, and not a wrapper script that would start a container. The host's own stands in
+# for that of an image if it has the same minor version.
 has_etcd() {
-	[ -n "${programs:-}" ] || { [ -z "$image" ] && command -v etcd >/dev/null 2>&1; }
+	[ -z "$programs" ] || return 0
+	command -v etcd >/dev/null 2>&1 || return
+	[ -n "$image" ] || return 0
+	[ -n "$pod" ] || [ "$deployment" = container ] || return
+	version=$(image_version) said=$(etcd_version etcd)
+	[ -n "$said" ] && [ "${said%.*}" = "${version%.*}" ]
 }

@@ -3,7 +3,7 @@
 
 use crate::consent::ended;
 use crate::run::Run;
-use rrecover_backup::{Api, Host, Inventory, Material, Temporary, Twin};
+use rrecover_backup::{Api, BorrowedEtcd, Host, Inventory, Material, Temporary, Twin};
 use rrecover_base::error::Failure;
 use rrecover_formats::sqlite;
 use rrecover_model::decision::{Decision, REPAIR, SalvagePlan};
@@ -90,9 +90,21 @@ impl Run {
         } else {
             let etcd = self.session.paths(name).map_err(|it| it.in_one_line())?;
             let kube = self.session.kube_paths(name).map_err(|it| it.in_one_line())?;
+            let members = self.session.etcd_hosts().map_err(|it| it.in_one_line())?;
+            let borrowed = match BorrowedEtcd::for_host(&host, &etcd, pool, &members).await {
+                Ok(borrowed) => borrowed,
+                Err(why) => {
+                    let source = decision.etcd.restore.as_ref().and_then(|it| it.tool_from.clone());
+                    let source = source.ok_or(&why)?;
+                    let archives = source.archives.into_iter().map(PathBuf::from).collect();
+                    let saved = BorrowedEtcd::from_archives(archives, source.version).await;
+                    Some(saved.map_err(|failure| failure.message)?.ok_or(why)?)
+                }
+            };
             Twin::open(
                 host,
                 (&etcd, &kube),
+                borrowed.as_ref(),
                 Material { files: 0, snapshot: bytes, host_keys: true },
                 file,
             )

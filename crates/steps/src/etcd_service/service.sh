@@ -4,7 +4,7 @@
 # A static pod runs while its manifest is in the kubelet's directory. While it is stopped, the manifest and the pod's
 # binaries are kept in /var/lib/rrecover, because the kubelet would run a copy in its own directory. Docker only starts
 # a container at boot if its restart policy says so.
-: inputs "${deployment-} ${kept_programs-} ${kubelet_unit-} ${manifest-} ${pod-} ${programs-} ${stopped_manifest-}"
+: inputs "${deployment-} ${kubelet_unit-} ${manifest-} ${pod-} ${stopped_manifest-}"
 : inputs "${briefly-} ${grace-} ${restart_pods-} ${unit-}"
 
 # The service's main process; empty or 0 when there is none.
@@ -43,17 +43,6 @@ move_manifest() {
 	relabel "$2"
 	sync_disks "$2"
 	rm -- "$1"
-}
-
-# Saves the container's binaries before it stops: afterwards its image may be garbage-collected, or not be mounted.
-keep_programs() {
-	case $programs in '' | "$kept_programs") return 0 ;; esac
-	mkdir -p "$kept_programs"
-	chmod 0700 "${kept_programs%/*}" "$kept_programs"
-	# Overwrite only these: binaries that the image lacks may have been copied here from another host.
-	for program in etcd etcdctl etcdutl; do
-		[ ! -f "$programs/$program" ] || cp -fL -- "$programs/$program" "$kept_programs/"
-	done
 }
 
 # Ends the kubelet if systemd will start it again within ten seconds, as kubeadm's unit has it. So it is back

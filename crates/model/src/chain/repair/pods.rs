@@ -238,18 +238,21 @@ fn has_damaged_data(node: &Node<'_>, pod: Pod, own: &PodManifest) -> bool {
 }
 
 impl ClusterStatus {
-    /// Whether a host has lost a binary or containerd's database, or cannot get the image of a static pod.
+    /// Whether a host has lost a binary or containerd's database, or cannot get the image of a static pod or
+    /// of etcd.
     #[doc(hidden)] // internal
     pub fn lacks_programs(&self) -> bool {
         let of_etcd = self.hosts.values().filter_map(|host| Some(&*host.etcd.as_ref()?.facts));
         let mut facts =
             self.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.facts).chain(of_etcd);
-        facts.any(|it| {
-            it.damaged.keys().any(|path| it.is_binary(path))
-                || it.runtime.helpers.iter().any(|path| !path.contains('/'))
-                || it.runtime_database.is_some()
-                || it.lacks_sandbox_image.is_some()
-                || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
-        })
+        let mut members = self.hosts.values().filter_map(|host| host.etcd.as_ref());
+        members.any(|etcd| etcd.tools.runs.is_some() && etcd.tools.etcd.is_none())
+            || facts.any(|it| {
+                it.damaged.keys().any(|path| it.is_binary(path))
+                    || it.runtime.helpers.iter().any(|path| !path.contains('/'))
+                    || it.runtime_database.is_some()
+                    || it.lacks_sandbox_image.is_some()
+                    || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
+            })
     }
 }

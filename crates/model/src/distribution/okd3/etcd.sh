@@ -7,8 +7,6 @@ case $manifest in
 /etc/origin/*)
 	# Operators know this directory for stopped pods.
 	stopped_manifest=${manifest%/*}-stopped/etcd.yaml
-	# Red Hat's image has etcd's binaries in /usr/bin.
-	unpacked="$unpacked /var/lib/docker/overlay2/*/diff/usr/bin"
 	pod_logs="$pod_logs /var/log/containers/master-etcd-*_etcd-*.log"
 	for found in origin-node atomic-openshift-node; do
 		! systemctl cat "$found" >/dev/null 2>&1 || kubelet_unit=$found

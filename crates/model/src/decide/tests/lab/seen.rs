@@ -73,7 +73,7 @@ impl Lab {
                 etcd.tools.etcdctl.clone_from(&version);
                 etcd.tools.etcd = version;
             } else if etcd.tools.etcd.as_deref() == Some("none") {
-                etcd.tools = Tools::default();
+                etcd.tools = Tools { runs: etcd.tools.runs.take(), ..Tools::default() };
             }
             if let Some(config) = etcd.config.as_mut().filter(|one| one.initial_cluster.is_empty())
             {
