@@ -86,27 +86,7 @@
 
 # 3. Nothing is stopped until the snapshot is verified and a test restore has worked, next to the data. Step 5
 #    moves its result into place.
-- name: Copy the restore tool
-  hosts: >-
-    {{ [cluster.etcd.restore.host] if cluster.etcd.restore and cluster.etcd.restore.tool_from else [] }}
-  gather_facts: false
-  become: true
-  any_errors_fatal: true
-  vars:
-    rr_phase: Back up etcd
-  tasks:
-    - name: Create its directory
-      file:
-        path: /var/lib/rrecover/etcd
-        state: directory
-        mode: "0700"
-
-    - name: Copy etcdutl from a host that has it
-      peer_copy:
-        from: "{{ cluster.etcd.restore.tool_from.host }}"
-        src: "{{ cluster.etcd.restore.tool_from.path }}"
-        path: /var/lib/rrecover/etcd/etcdutl
-      timeout: 600
+- import_playbook: etcd-binaries.yml
 
 - name: Back up the current data
   hosts: "{{ [cluster.etcd.survivor] if cluster.etcd.restore and cluster.etcd.survivor else [] }}"

@@ -96,7 +96,7 @@ fn from_source(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         );
     }
     let db_bytes = db_bytes(node).max(snapshot_bytes(view));
-    let server = etcd.tools.etcd.as_deref().and_then(Version::parse);
+    let server = etcd.tools.server();
     let base = Base { kept: vec![identity], version: server, db_bytes };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)
@@ -111,8 +111,8 @@ fn usable_tool(
         Ok((program, version)) => return Ok((program, version, None)),
         Err(why) => why,
     };
-    if let Some((version, source)) = survivor::tool_elsewhere(view, etcd) {
-        return Ok(("etcdutl", version, Some(source)));
+    if let Some((program, version, source)) = survivor::tool_elsewhere(view, etcd) {
+        return Ok((program, version, Some(source)));
     }
     let host = node.label();
     let reason = format!("{host} has no tool that can restore a snapshot: {why}");

@@ -27,7 +27,7 @@ pub(super) fn usable_snapshot(
         }
         draft.confirm.push(snapshot.without_digest());
     }
-    let server = etcd.tools.etcd.as_deref().and_then(Version::parse);
+    let server = etcd.tools.server();
     let held = snapshot.cluster_version.as_deref().and_then(Version::parse);
     match (held, server) {
         (Some(held), Some(server)) if !held.same_minor(server) => {
