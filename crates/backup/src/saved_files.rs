@@ -50,7 +50,7 @@ impl RepairSource {
                         .push(HostArchive { record, ..self.decrypt(&backup, part).await? });
                 }
                 Content::Images if with_programs => {
-                    saved.images = Some(self.decrypt(&backup, part).await?.path);
+                    saved.images.insert(part.host.clone(), self.decrypt(&backup, part).await?.path);
                 }
                 _ => {}
             }
@@ -117,10 +117,10 @@ pub(super) fn record_header(record: &Record) -> io::Result<Vec<u8>> {
 }
 
 /// The length of an ELF header up to its architecture, in bytes.
-const ELF_HEADER: usize = 20;
+pub(super) const ELF_HEADER: usize = 20;
 
 /// Returns the architecture of a binary, as `uname -m` prints it.
-fn machine(header: &[u8; ELF_HEADER]) -> Option<&'static str> {
+pub(super) fn machine(header: &[u8; ELF_HEADER]) -> Option<&'static str> {
     match header.strip_prefix(b"\x7fELF")? {
         [.., 62, 0] => Some("x86_64"),
         [.., 183, 0] => Some("aarch64"),

@@ -153,7 +153,7 @@ impl WantedCluster {
     /// Returns the paths of the archives of binaries and images in the backup that this run has opened, if any.
     pub(crate) fn archives_of_binaries(&self) -> Vec<String> {
         let of_repairs = self.saved_files.iter().flat_map(|saved| {
-            saved.images.iter().chain(saved.programs.iter().map(|archive| &archive.path))
+            saved.images.values().chain(saved.programs.iter().map(|archive| &archive.path))
         });
         self.saved_binaries.iter().chain(of_repairs).cloned().collect()
     }

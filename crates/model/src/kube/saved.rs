@@ -18,8 +18,8 @@ pub struct SavedFiles {
     pub hosts: IndexMap<String, HostArchive>,
     /// The binaries of a control plane. They are large, so they are decrypted only if a host lacks a binary or image.
     pub programs: Vec<HostArchive>,
-    /// The path of the archive with its images, on the same condition.
-    pub images: Option<String>,
+    /// The paths of the archives of images by their hosts, on the same condition. A control plane's is the first.
+    pub images: IndexMap<String, String>,
 }
 
 /// The files of one host in a backup.

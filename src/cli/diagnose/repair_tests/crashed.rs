@@ -137,7 +137,8 @@ fn without_a_source_of_its_images_etcd_is_not_started() {
     assert_says(&scene, &["kube-scheduler:", "next: let node1 reach the registry"]);
     assert_eq!(decide(&scene.wanted, &scene.status).unwrap_err().rule, "I-03");
     let mut scene = scene.with_backup();
-    scene.wanted.saved_files.as_mut().unwrap().images = Some("/images.tar".into());
+    scene.wanted.saved_files.as_mut().unwrap().images =
+        [("cp1".into(), "/images.tar".into())].into();
     assert!(scene.confirming(&[])[0].starts_with("import the images of the newest backup"));
     let other = HostArchive { machine: Some("s390x".into()), ..HostArchive::default() };
     scene.wanted.saved_files.as_mut().unwrap().programs = vec![other];

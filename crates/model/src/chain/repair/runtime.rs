@@ -92,7 +92,11 @@ pub(super) fn saved_images(host: &Host<'_>, wanted: &str) -> Option<HostRepair> 
     let saved = host.cluster.wanted.saved_files.as_ref()?;
     // They are from the same host as the binaries.
     let fits = host.saved_programs().count() == saved.programs.len();
-    let archive = saved.images.clone().filter(|_| fits)?;
+    let is_node = host.cluster.wanted.nodes.iter().any(|node| node.host == host.name);
+    let of_member = saved.images.iter().find(|(of, _)| {
+        !is_node && saved.hosts.get(*of).is_some_and(|it| it.pods().any(|pod| pod.name == "etcd"))
+    });
+    let archive = of_member.or(saved.images.first()).filter(|_| fits)?.1.clone();
     let what = format!("import the images of the newest backup, to get {wanted}");
     Some(HostRepair::new(&host.name, what, RepairAction::SavedImages { archive }))
 }
