@@ -162,9 +162,18 @@ load_each() (
 	done
 )
 
+# An export has an image's whole index, but the content of one platform. Unless it is told that platform, an import also
+# needs the content of the compatible ones, such as 386 on amd64.
+import_own_platform() {
+	platform=$(uname -m)
+	case $platform in armv[5-8]l) platform=${platform#arm} && platform=arm/${platform%l} ;; esac
+	if ctr images import --help 2>/dev/null | grep -q -e '^ *--platform '; then set -- --platform "linux/$platform"; fi
+	ctr_images import "$@" -
+}
+
 load() {
 	case $client in
-	ctr) ctr_images import - ;;
+	ctr) import_own_platform ;;
 	nerdctl) nerdctl -n k8s.io load ;;
 	docker) docker load ;;
 	skopeo) load_each ;;

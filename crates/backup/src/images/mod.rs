@@ -1,6 +1,7 @@
-//! Saves the container images of a control plane. They share one archive, because they share layers, but an image that
+//! Saves the container images of a control plane or etcd host. They share one archive, because they share layers, but an image that
 //! cannot be exported affects no other.
 
+mod contents;
 mod saved;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -127,7 +128,7 @@ impl<'a> Export<'a> {
     }
 }
 
-/// Whether kubeadm has written this manifest of the control plane. Other distributions bring their own images.
+/// Whether kubeadm has written this manifest of an API server or of etcd. Other distributions bring their own images.
 fn is_of_kubeadm(pod: &PodManifest) -> bool {
-    pod.name == "kube-apiserver" && pod.text.contains("kubeadm.kubernetes.io/")
+    ["etcd", "kube-apiserver"].contains(&&*pod.name) && pod.text.contains("kubeadm.kubernetes.io/")
 }

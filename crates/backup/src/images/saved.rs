@@ -1,24 +1,25 @@
-//! Checks that a backup has the images that its control plane runs.
+//! Checks that a backup has the images that its control plane and etcd run, and that their hosts could import them.
 
+use super::contents::Contents;
 use super::is_of_kubeadm;
 use crate::console::fetch;
+use crate::saved_files::{ELF_HEADER, machine};
 use crate::{Backup, Content, Manifest, Part, Replay};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_clients::images::whole;
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::kube::last_ran::PodSpec;
-use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::os::fd::OwnedFd;
 
-/// The static pods that every control plane runs.
+/// The static pods that every control plane or etcd host runs.
 const COMPONENTS: [&str; 4] =
     ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 
 impl Replay<'_> {
-    /// Names the images that a rebuild from `backup` would not find. `pods` are the saved static pods, with their hosts.
+    /// Names the images that a rebuild from `backup` would not find, or could not import. `pods` are the saved static pods, with their hosts.
     ///
     /// # Errors
     /// The store or the key fails, or an archive cannot be read.
@@ -44,8 +45,14 @@ impl Replay<'_> {
             return Ok(gaps);
         }
         let (mut saved, mut hosts) = (BTreeSet::new(), Vec::new());
+        let mut lacks = Vec::new();
         for part in parts.iter().filter(|part| part.content == Content::Images) {
-            saved.extend(self.images_in(&source, part).await?);
+            let contents = self.read_part(&source, part, Contents::read).await?;
+            let faults = contents.faults(self.machine_of(&source, &part.host).await?);
+            lacks.extend(faults.iter().map(|fault| {
+                format!("{} could not import its images in backup {id}: {fault}", part.host)
+            }));
+            saved.extend(contents.names());
             hosts.push(part.host.as_str());
         }
         // The further pods of other hosts are never saved.
@@ -59,58 +66,55 @@ impl Replay<'_> {
         let describe = |(image, (host, pod))| {
             format!("backup {id} lacks the image {image}, which {pod} on {host} runs")
         };
-        Ok(lacking.into_iter().map(describe).collect())
+        lacks.extend(lacking.into_iter().map(describe));
+        Ok(lacks)
     }
 
-    /// Reads the names in an archive of images while it is decrypted, because it may not fit on this machine's disk.
-    async fn images_in(
+    /// Reads a part while it is decrypted, because it may not fit on this machine's disk.
+    async fn read_part<T: Send + 'static>(
         &self,
         backup: &Backup<'_>,
         part: &Part,
-    ) -> Result<BTreeSet<String>, Failure> {
+        read: fn(&mut dyn Read) -> io::Result<T>,
+    ) -> Result<T, Failure> {
         let unreadable = |error: io::Error| {
             Failure::new(Kind::Unverified, format!("cannot read `{}`", part.name)).cause(error)
         };
         let (reader, writer) = io::pipe().map_err(unreadable)?;
         let reading = tokio::task::spawn_blocking(move || {
             let mut reader = BufReader::with_capacity(1 << 16, reader);
-            let names = names(&mut reader, true);
-            io::copy(&mut reader, &mut io::sink()).and(names)
+            let found = read(&mut reader);
+            io::copy(&mut reader, &mut io::sink()).and(found)
         });
         let mut writer = tokio::fs::File::from(File::from(OwnedFd::from(writer)));
         fetch(backup, part, self.identities, &mut writer, self.console).await?;
         drop(writer);
-        reading.await.map_err(io::Error::other).and_then(|names| names).map_err(unreadable)
+        reading.await.map_err(io::Error::other).and_then(|found| found).map_err(unreadable)
+    }
+
+    /// Returns the architecture of a host's binaries in a backup, as `uname -m` prints it; `None` if it has none.
+    async fn machine_of(
+        &self,
+        backup: &Backup<'_>,
+        host: &str,
+    ) -> Result<Option<&'static str>, Failure> {
+        let mut parts = backup.manifest.parts.iter();
+        let part = parts.find(|part| part.content == Content::Programs && part.host == host);
+        let Some(part) = part else { return Ok(None) };
+        self.read_part(backup, part, machine_of_kubelet).await
     }
 }
 
-/// Returns the fully qualified names in an archive of containerd or Docker. For CRI-O, the outer archive has another
-/// one for each image.
-pub(super) fn names(archive: &mut dyn Read, is_outer: bool) -> io::Result<BTreeSet<String>> {
-    let items = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let mut found = BTreeSet::new();
-    for entry in tar::Archive::new(archive).entries()? {
-        let mut entry = entry?;
-        let path = entry.path()?.display().to_string();
-        let listed: Vec<Value> = match path.trim_start_matches("./") {
-            "index.json" => {
-                let index: Value = serde_json::from_reader(entry)?;
-                let name = |it: &Value| it["annotations"]["io.containerd.image.name"].clone();
-                items(&index["manifests"]).iter().map(name).collect()
-            }
-            "manifest.json" => {
-                let images = items(&serde_json::from_reader(entry)?);
-                images.iter().flat_map(|it| items(&it["RepoTags"])).collect()
-            }
-            name if is_outer
-                && name.strip_suffix(".tar").is_some_and(|it| it.parse::<u32>().is_ok()) =>
-            {
-                found.extend(names(&mut entry, false)?);
-                continue;
-            }
-            _ => continue,
-        };
-        found.extend(listed.iter().filter_map(Value::as_str).map(whole));
-    }
-    Ok(found)
+/// Returns the architecture of the kubelet in a `tar`. Other binaries may be for a compatible one.
+#[expect(clippy::unnecessary_wraps, reason = "the signature of `read_part`")]
+fn machine_of_kubelet(archive: &mut dyn Read) -> io::Result<Option<&'static str>> {
+    let mut archive = tar::Archive::new(archive);
+    let entries = archive.entries().into_iter().flatten().map_while(Result::ok);
+    let mut kubelets =
+        entries.filter(|entry| entry.path().is_ok_and(|path| path.ends_with("kubelet")));
+    Ok(kubelets.find_map(|mut entry| {
+        let mut header = [0; ELF_HEADER];
+        entry.read_exact(&mut header).ok()?;
+        machine(&header)
+    }))
 }

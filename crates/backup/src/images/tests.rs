@@ -1,6 +1,6 @@
 //! Tests the export of images with a real containerd.
 
-use super::saved::names;
+use super::contents::Contents;
 use super::{Export, Host};
 use bytes::Bytes;
 use rrecover_clients::IMAGES;
@@ -23,7 +23,7 @@ async fn archive(export: &Export<'_>) -> Result<Vec<u8>, String> {
 }
 
 async fn saved(export: &Export<'_>) -> Vec<String> {
-    names(&mut &*archive(export).await.unwrap(), true).unwrap().into_iter().collect()
+    Contents::read(&mut &*archive(export).await.unwrap()).unwrap().names().into_iter().collect()
 }
 
 #[tokio::test]
@@ -86,6 +86,31 @@ async fn an_image_that_cannot_be_saved_is_named_and_the_others_are_saved() {
             .unwrap()
             .starts_with("the control plane needs registry.test/etcd:1 (")
     );
+}
+
+#[tokio::test]
+async fn an_image_with_a_compatible_second_platform_makes_the_round_trip() {
+    let (registry, host) = (Registry::start(), host());
+    let (old, new) = (Containerd::start(&registry), Containerd::start(&registry));
+    registry.push_index("web", "1", &[("one", b"1"), ("two", b"2")]);
+    old.run(WEB);
+    registry.clear();
+    let saved = archive(&Export::with(&host, old.script(WEB), true).await.unwrap()).await.unwrap();
+    std::fs::write(new.directory.path().join("images.tar"), &saved).unwrap();
+    let digest = "ctr -n k8s.io images list | awk '{ print $1, $3 }'";
+    assert_eq!(new.sh(&format!("load <images.tar >&2 && {digest}")), old.sh(digest));
+
+    let contents = Contents::read(&mut &*saved).unwrap();
+    assert_eq!(contents.faults(Some(std::env::consts::ARCH)), [""; 0]);
+    assert_eq!(contents.faults(None), [""; 0]);
+    assert_eq!(contents.faults(Some("s390x")), [format!("{WEB} has no variant for s390x")]);
+    let compatible = if cfg!(target_arch = "x86_64") { "386" } else { "arm" };
+    assert!(contents.faults(Some(compatible))[0].contains("lacks its manifest"));
+    let without_layer = "tar -tvf images.tar | sort -nk 3 | awk 'END { print $NF }' | xargs tar --delete -f images.tar";
+    new.sh(without_layer);
+    let mut damaged = std::fs::File::open(new.directory.path().join("images.tar")).unwrap();
+    let faults = Contents::read(&mut damaged).unwrap().faults(Some(std::env::consts::ARCH));
+    assert!(faults[0].contains("lacks a layer"), "{faults:?}");
 }
 
 /// crictl is a stand-in, and so is the lack of other clients.

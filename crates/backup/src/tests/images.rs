@@ -25,10 +25,22 @@ impl EtcdHosts for Nobody {
 }
 
 fn tar(path: &str, content: &[u8]) -> Bytes {
+    tar_of(&[(path, content)])
+}
+
+fn tar_of(files: &[(&str, &[u8])]) -> Bytes {
     let (mut builder, mut header) = (tar::Builder::new(Vec::new()), tar::Header::new_gnu());
-    header.set_size(content.len() as u64);
-    builder.append_data(&mut header, path, content).unwrap();
+    for (path, content) in files {
+        header.set_size(content.len() as u64);
+        builder.append_data(&mut header, path, *content).unwrap();
+    }
     builder.into_inner().unwrap().into()
+}
+
+/// The archive of `api:1` for amd64, as Docker writes it.
+fn of_docker() -> Bytes {
+    let images = br#"[{"RepoTags": ["api:1"], "Config": "c"}, {"RepoTags": null, "Config": "c"}]"#;
+    tar_of(&[("manifest.json", images), ("c", br#"{"architecture": "amd64"}"#)])
 }
 
 /// The files of a control plane whose API server has this image and annotation.
@@ -79,9 +91,15 @@ impl Site {
 
 #[tokio::test]
 async fn the_images_of_the_control_plane_have_to_be_in_this_backup_or_an_older_one() {
-    let index = json!({"manifests": [{"annotations": {"io.containerd.image.name": "docker.io/library/api:1"}}]});
-    let containerd = tar("index.json", index.to_string().as_bytes());
-    let docker = tar("manifest.json", br#"[{"RepoTags": ["api:1"]}, {"RepoTags": null}]"#);
+    let name = json!({"io.containerd.image.name": "docker.io/library/api:1"});
+    let index = json!({"manifests": [{"digest": "sha256:1", "annotations": name}]}).to_string();
+    let manifest = br#"{"config": {"digest": "sha256:2"}}"#;
+    let containerd = tar_of(&[
+        ("index.json", index.as_bytes()),
+        ("blobs/sha256/1", manifest),
+        ("blobs/sha256/2", b"{}"),
+    ]);
+    let docker = of_docker();
     for images in [containerd, tar("./1.tar", &docker), docker] {
         let site = Site::new();
         let none = site.lacks("a", &[of_kubeadm("api:1")], &[]).await;
@@ -107,6 +125,25 @@ async fn the_images_of_the_control_plane_have_to_be_in_this_backup_or_an_older_o
             "{sandbox}"
         );
     }
+}
+
+#[tokio::test]
+async fn images_have_to_be_for_the_architecture_of_their_host() {
+    let kubelet =
+        |machine: u8| tar("usr/bin/kubelet", &[b"\x7fELF", &[0; 14][..], &[machine, 0]].concat());
+    let parts = |machine| {
+        [
+            of_kubeadm("api:1"),
+            ("a", Content::Programs, kubelet(machine)),
+            ("a", Content::Images, of_docker()),
+        ]
+    };
+    assert_eq!(Site::new().lacks("a", &parts(62), &[]).await, [""; 0]);
+    let on_arm = Site::new().lacks("a", &parts(183), &[]).await;
+    assert_eq!(
+        on_arm[0],
+        "a could not import its images in backup a: api:1 is for amd64, not arm64"
+    );
 }
 
 #[tokio::test]
