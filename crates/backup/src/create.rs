@@ -3,14 +3,13 @@
 use super::console::{Console, Transfer};
 use super::images::Export;
 use super::manifest::WITH_SQLITE;
+use super::roles::{Representative, Representatives, Role, is_balancer};
 use super::{Archive, BackupError, Content, Host, Manifest, Missing, Part, SavedHost, VERSION};
 use bytes::Bytes;
 use clap::ValueEnum;
 use rrecover_base::error::Failure;
 use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::Distribution;
-use rrecover_model::paths::Deployment;
-use rrecover_model::status::{ClusterStatus, HostStatus, Unit};
+use rrecover_model::status::{ClusterStatus, HostStatus};
 use rrecover_model::url;
 use rrecover_probe::ProbeHost;
 use rrecover_ssh::Pool;
@@ -22,9 +21,9 @@ use tokio::sync::mpsc::Sender;
 pub enum Tag {
     /// A snapshot of etcd's data.
     Etcd,
-    /// Certificates, manifests, configuration and package lists of etcd hosts and control planes.
+    /// Certificates, manifests, configuration and package lists of etcd hosts, control planes and load balancers.
     ControlPlane,
-    /// Binaries and container images, to rebuild a control plane without the internet.
+    /// Binaries and container images, to rebuild a host of each role without the internet.
     Programs,
     /// Configuration and package lists of worker nodes.
     Nodes,
@@ -69,7 +68,9 @@ impl BackupCreator<'_> {
         }
         let is_control_plane = |host: &ProbeHost| {
             let mut nodes = wanted.nodes.iter().chain(&wanted.others);
-            host.etcd || nodes.any(|node| node.control_plane && node.host == host.name)
+            host.etcd
+                || is_balancer(host, wanted)
+                || nodes.any(|node| node.control_plane && node.host == host.name)
         };
         for host in &self.hosts {
             let tag = if is_control_plane(host) { Tag::ControlPlane } else { Tag::Nodes };
@@ -100,58 +101,46 @@ impl BackupCreator<'_> {
         }
     }
 
-    /// Saves the programs and images of one control plane, and the programs of one host of etcd where that
-    /// has hosts of its own. All others are like them.
+    /// Saves the binaries and images of one host of each role.
     async fn programs(
         &self,
         wanted: &WantedCluster,
         manifest: &mut Manifest,
     ) -> Result<(), BackupError> {
-        let kube = |host: &ProbeHost| self.status.hosts.get(&host.name).and_then(HostStatus::kube);
-        let is_control_plane = |host: &&ProbeHost| {
-            kube(host).is_some_and(|kube| {
-                kube.kubelet == Unit::Active && kube.manifests.contains_key("kube-apiserver")
-            })
-        };
-        // Only a host that holds the virtual address has the binaries for that.
-        let lacks_address = |host: &&ProbeHost| {
-            kube(host).is_none_or(|it| it.facts.endpoint.virtual_addresses.is_empty())
-        };
-        let plane = self.hosts.iter().filter(is_control_plane).min_by_key(lacks_address);
-        if let Some(plane) = plane {
-            self.host(plane, Content::Programs, manifest).await?;
-            let saved = self.images(plane, manifest).await;
-            self.tolerate(&plane.name, saved, manifest)?;
-        }
-        // Control planes that the distribution installs as services have no images.
-        let installs_nodes = Distribution::detect(wanted, self.status).strategy().installs_nodes;
-        let is_master = |host: &&ProbeHost| {
-            let mut masters = wanted.others.iter().filter(|node| node.control_plane);
-            installs_nodes && masters.any(|node| node.host == host.name)
-        };
-        let master = self.hosts.iter().find(is_master);
-        if let Some(master) = master {
-            self.host(master, Content::Programs, manifest).await?;
-        }
-        let runs_etcd = |host: &&ProbeHost| {
-            let seen = self.status.hosts.get(&host.name).and_then(|host| host.etcd.as_ref());
-            let embedded = Some(Deployment::Embedded);
-            seen.is_some_and(|etcd| etcd.tools.etcd.is_some() || etcd.deployment == embedded)
-        };
-        if !plane.or(master).is_some_and(|plane| plane.etcd) {
-            let unseen = |host: &&ProbeHost| {
-                host.etcd && self.status.hosts.get(&host.name).is_none_or(|it| it.etcd.is_none())
-            };
-            if let Some(member) = self.hosts.iter().find(runs_etcd) {
-                self.host(member, Content::Programs, manifest).await?;
-            } else if let Some(host) = self.hosts.iter().find(unseen) {
-                self.no_programs(&host.name, "no host with etcd's binaries is reachable", manifest);
+        let Representatives { hosts, lacking } =
+            Representatives::of(&self.hosts, wanted, self.status);
+        for Representative { host, role, with_images } in hosts {
+            // By itself, it would pass for the binaries that a rebuild needs.
+            let is_first = manifest.parts.iter().all(|part| part.content != Content::Programs);
+            if role == Role::Balancer && is_first {
+                continue;
+            }
+            let saved = self.programs_of(host, role).await.map(|part| manifest.parts.extend(part));
+            self.tolerate(&host.name, saved, manifest)?;
+            if with_images {
+                let saved = self.images(host, manifest).await;
+                self.tolerate(&host.name, saved, manifest)?;
             }
         }
-        if let (None, Some(node)) = (plane, wanted.nodes.iter().find(|node| node.control_plane)) {
-            self.no_programs(&node.host, "no control plane is running", manifest);
+        for (host, reason) in lacking {
+            self.no_programs(host, reason, manifest);
         }
         Ok(())
+    }
+
+    async fn programs_of(&self, host: &ProbeHost, role: Role) -> Result<Option<Part>, BackupError> {
+        let from = self.source(&host.name, Content::Programs).await?;
+        let (etcd, kube) = (&host.paths, host.kube.clone().unwrap_or_default());
+        // Only a control plane knows the API's endpoint, and so which services of a load balancer belong to it.
+        let mut layouts =
+            self.status.hosts.values().filter_map(HostStatus::kube).map(|it| &*it.layout);
+        let plane = layouts.find(|layout| layout.pod("kube-apiserver").is_some());
+        let source = async |into| match role {
+            Role::ControlPlane | Role::Etcd => from.programs(etcd, &kube, into).await,
+            Role::StandaloneEtcdPod => from.standalone_programs(etcd, &kube, into).await,
+            Role::Balancer => from.balancer_programs(etcd, &kube, plane, into).await,
+        };
+        self.part(&host.name, Content::Programs, source).await
     }
 
     /// Notes that neither `host` nor a host like it could give its programs.
@@ -237,7 +226,9 @@ impl BackupCreator<'_> {
                         .map_err(|error| error.to_string())?;
                     into.send(header.into()).await.map_err(|error| error.to_string())?;
                 }
-                for what in from.files_and_gaps(etcd, &kube, into).await? {
+                let seen = self.status.hosts.get(name).and_then(|it| it.etcd.as_ref());
+                let ca_key = seen.and_then(|it| it.layout.as_ref()?.ca_key.as_deref());
+                for what in from.files_and_gaps(etcd, &kube, ca_key, into).await? {
                     self.console
                         .talk(&format!("warning: {name}: the backup cannot include {what}"));
                 }

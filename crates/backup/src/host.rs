@@ -38,14 +38,16 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        self.files_and_gaps(etcd, kube, into).await.map(drop)
+        self.files_and_gaps(etcd, kube, None, into).await.map(drop)
     }
 
-    /// The same, and returns what the host needs, but cannot be saved.
+    /// The same, and returns what the host needs, but cannot be saved. `ca_key` is the path of the key of etcd's CA,
+    /// which no configuration names.
     pub(super) async fn files_and_gaps(
         &self,
         etcd: &EtcdPaths,
         kube: &KubePaths,
+        ca_key: Option<&str>,
         into: Sender<Bytes>,
     ) -> Result<BTreeSet<String>, String> {
         let kube = self.kube_layout(etcd, kube).await?;
@@ -57,7 +59,8 @@ impl Host {
         let layout = self.layout(etcd).await?;
         let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
         let named = named.map(|(_, setting)| setting.value.as_str());
-        let etcd_files: Vec<&str> = layout.files.iter().map(String::as_str).chain(named).collect();
+        let etcd_files: Vec<&str> =
+            layout.files.iter().map(String::as_str).chain(named).chain(ca_key).collect();
         let settings = variables(&[
             ("inputs", &inputs),
             ("logs", &logs),
@@ -114,6 +117,49 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
+        // It ends where no kubelet runs.
+        self.send_programs(etcd, kube, NODE_PARTS, into).await
+    }
+
+    /// The same for an etcd host whose kubelet runs only etcd. That kubelet's drop-ins would break a node, and are among
+    /// the host's files.
+    pub(super) async fn standalone_programs(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
+        let node = format!("(\n{NODE_PARTS}) | grep -vF /etc/systemd/system/kubelet.service.d/");
+        self.send_programs(etcd, kube, &node, into).await
+    }
+
+    /// Sends what makes the host a load balancer for the API of the control plane with the layout `plane`, as a `tar`.
+    pub(super) async fn balancer_programs(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        plane: Option<&KubeLayout>,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
+        let of_plane = plane.map(|it| {
+            variables(&[
+                ("api_endpoint", &*it.api_endpoint),
+                ("admin_endpoint", &it.admin_endpoint),
+                ("api_port", &it.api_port),
+            ])
+        });
+        let node = format!("(\n{NODE_PARTS})\n{}", of_plane.unwrap_or_default());
+        self.send_programs(etcd, kube, &node, into).await
+    }
+
+    /// `node` is the shell code that lists the parts of a node. Those of the endpoint follow, unless it exits.
+    async fn send_programs(
+        &self,
+        etcd: &EtcdPaths,
+        kube: &KubePaths,
+        node: &str,
+        into: Sender<Bytes>,
+    ) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
         let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
         let settings = variables(&[
@@ -122,10 +168,8 @@ impl Host {
             ("unit", &etcd.unit),
             ("saved_parts", &SAVED_PARTS.to_owned()),
         ]);
-        // It ends where no kubelet runs.
-        let parts = format!(
-            "node_parts() (\n{NODE_PARTS}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}"
-        );
+        let parts =
+            format!("node_parts() (\n{node}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}");
         let start = self.kube_layout(etcd, kube).await?.script();
         let adapt = probe::server_layout() + &shell::backup();
         self.send(start + &settings + &parts + &adapt + include_str!("host_programs.sh"), into)
@@ -231,7 +275,7 @@ END"#;
         };
         let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
         let (into, mut pieces) = tokio::sync::mpsc::channel(100_000);
-        let unsaved = host.files_and_gaps(&EtcdPaths::default(), &kube, into).await.unwrap();
+        let unsaved = host.files_and_gaps(&EtcdPaths::default(), &kube, None, into).await.unwrap();
         assert!(unsaved.first().unwrap().starts_with("the KMS that"), "{unsaved:?}");
         let pieces: Vec<Bytes> = std::iter::from_fn(|| pieces.try_recv().ok()).collect();
         std::fs::write(at("saved.tar"), pieces.concat()).unwrap();

@@ -31,6 +31,7 @@ mod old_paths;
 mod opened;
 mod prune;
 mod rehearsal;
+mod roles;
 mod sandbox;
 mod saved_files;
 pub mod settings;

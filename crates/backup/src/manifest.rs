@@ -154,6 +154,17 @@ pub struct Missing {
 }
 
 impl Manifest {
+    /// Whether a host was only a load balancer. No other host may get its binaries, which would serve the API's port.
+    /// It was neither a node nor a member, and its binaries never come first.
+    pub(super) fn is_balancer(&self, host: &str) -> bool {
+        let first = self.parts.iter().find(|part| part.content == Content::Programs);
+        first.is_some_and(|part| part.host != host)
+            && self
+                .hosts
+                .iter()
+                .any(|it| it.host == host && it.node.is_none() && it.address.is_none())
+    }
+
     /// Reads the manifest that lies in the backup `id` of `cluster`; that of another is refused.
     pub fn read(text: &[u8], id: &str, cluster: &str) -> Result<Self, BackupError> {
         let manifest = Self::parse(text, id)?;
