@@ -37,6 +37,7 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
         let path = whole(directory, part)?.display().to_string();
         match part.content {
             _ if part.is_sqlite() => backup.database = Some(path),
+            Content::Programs | Content::Images if manifest.is_balancer(&part.host) => {}
             Content::EtcdSnapshot => backup.snapshot = Some(path),
             Content::Programs => backup.programs.push(path),
             Content::Images => backup.images.push(path),

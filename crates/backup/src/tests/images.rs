@@ -147,6 +147,19 @@ async fn images_have_to_be_for_the_architecture_of_their_host() {
 }
 
 #[tokio::test]
+async fn a_rebuild_gets_no_binaries_of_a_load_balancer() {
+    let (site, hosts) = (Site::new(), ["plane", "member", "lb"]);
+    let parts = hosts.map(|host| (host, Content::Programs, "saved".into()));
+    let addressed = |it: &mut Manifest| it.hosts[1].address = Some("10.0.0.1".into());
+    site.take_with("a", OURS, &hosts, &parts, addressed).await;
+    let backup = Backup::trusted(&site.store, "a", &site.trusted()).await.unwrap();
+    let into = site.directory.path().join("opened");
+    download(&backup, &site.identities, &into, &Nobody).await.unwrap();
+    let path = |host| into.join(format!("{host}.programs.tar")).display().to_string();
+    assert_eq!(opened(&into).unwrap().programs, ["plane", "member"].map(path));
+}
+
+#[tokio::test]
 async fn a_distribution_that_brings_its_own_images_needs_none() {
     assert_eq!(Site::new().lacks("a", &[files("api:1", "other")], &[]).await, [""; 0]);
 }
