@@ -8,7 +8,7 @@ use crate::kube::adapt::file_name;
 use indexmap::IndexSet;
 use serde_json::Value;
 
-/// A setting's flag, its JSON pointer in the configuration, and its default.
+/// A setting's flag, its JSON pointers in the configuration, and its default. Spaces separate the pointers; the last wins.
 type Setting = [&'static str; 3];
 
 /// Where a runtime keeps its settings.
@@ -43,7 +43,7 @@ const RUNTIMES: [Runtime; 3] = [
     Runtime {
         unit: "containerd", binary: "containerd", servers: &["containerd"],
         config: ["config", "", "/etc/containerd/config.toml"], drop_ins: "",
-        socket: ["address", "/grpc/address", "/run/containerd/containerd.sock"],
+        socket: ["address", "/grpc/address /plugins/io.containerd.server.v1.grpc/address", "/run/containerd/containerd.sock"],
         root: ["root", "/root", "/var/lib/containerd"], state: ["state", "/state", "/run/containerd"],
     },
 ];
@@ -128,9 +128,10 @@ impl Configured {
         all
     }
 
-    fn get(&self, [flag, pointer, default]: Setting) -> Located {
+    fn get(&self, [flag, pointers, default]: Setting) -> Located {
         let mut value = Located::usual(default);
-        value.offer_path([self.files.get(pointer), self.command.flag(flag)].concat());
+        let configured = pointers.split(' ').flat_map(|pointer| self.files.get(pointer));
+        value.offer_path(configured.chain(self.command.flag(flag)).collect::<Vec<_>>());
         value
     }
 }

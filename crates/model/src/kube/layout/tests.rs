@@ -67,6 +67,15 @@ fn an_imported_file_tells_where_containerd_listens() {
 }
 
 #[test]
+fn configuration_version_4_has_the_socket_in_a_plugin() {
+    let config = "version = 4\ngrpc.address = '/run/old.sock'\n\
+                  [plugins.'io.containerd.server.v1.grpc']\naddress = '/run/own.sock'";
+    let mut sources = host(&[("/etc/containerd/config.toml", config)]);
+    sources.units.insert("containerd".into(), vec!["ActiveState=active".into()]);
+    assert_eq!(read(&sources).cri_endpoint, "unix:///run/own.sock");
+}
+
+#[test]
 fn containers_start_with_the_binaries_of_the_default_runtime() {
     let table = "[plugins.'io.containerd.cri.v1.runtime'.containerd]\ndefault_runtime_name = 'own'";
     for (config, expected) in [
