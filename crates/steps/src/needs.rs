@@ -34,7 +34,7 @@ pub enum Need {
     Administrator,
     /// kubeadm and a writable certificate directory, required only if certificates expire within this many days.
     KubeadmRenewal(u64),
-    /// This host must have the peer node's tools, no swap if the peer has none, and permission to create copied files.
+    /// This host must have the peer node's tools and kernel modules, no swap if the peer has none, and permission to create copied files.
     LikeNode {
         peer: String,
         /// Whether only Docker is copied from the peer.
@@ -191,3 +191,28 @@ impl Need {
 pub const CHECKS: &str = include_str!("needs.sh");
 /// Marks an output line of [`Need::check`] as a note, which is shown with the plan and causes no refusal.
 pub const NOTE: &str = "note: ";
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `modprobe` is a stand-in that knows one module.
+    #[test]
+    fn a_node_needs_the_kernel_modules_that_its_peer_has_loaded() {
+        let directory = tempfile::tempdir().unwrap();
+        let modprobe = "#!/bin/sh\n[ \"$*\" = '-n -q rr_present' ]\n";
+        rrecover_testing::write_script(directory.path().join("modprobe"), modprobe);
+        let need = Need::LikeNode { peer: "node1".to_owned(), docker: false };
+        let script = format!(
+            "PATH={}:$PATH deployment= pod= unit= env_file= configured_by= wal_dir= data_parent= joins=\n{CHECKS}{}",
+            directory.path().display(),
+            need.check("module\trr_present\nmodule\trr_absent\n")
+        );
+        let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+        let said = String::from_utf8(output.stdout).unwrap();
+        assert!(
+            said.lines().count() == 1 && said.contains("`rr_absent`, which node1 has loaded"),
+            "{said}"
+        );
+    }
+}

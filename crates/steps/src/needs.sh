@@ -70,12 +70,19 @@ need_kubeadm_renewal() {
 	need_writable "$kube_cert_dir"
 }
 
+# need_module NAME PEER: checks that a kernel module is loaded, or can be. A package may still bring `modprobe` itself.
+need_module() {
+	[ -d "/sys/module/$1" ] || ! command -v modprobe >/dev/null || timeout 20 modprobe -n -q "$1" ||
+		echo "kernel $(uname -r) lacks the module \`$1\`, which $2 has loaded: install its package, such as kernel-modules-extra"
+}
+
 # need_like_node PEER PARTS: PARTS is the output of node_parts.sh on PEER.
 need_like_node() {
 	printf '%s\n' "$2" | while IFS='	' read -r word value; do
 		case $word in
 		program | file | own) need_creatable "$value" ;;
 		tool) need_binary "$value" ;;
+		module) need_module "$value" "$1" ;;
 		swap) [ "$(wc -l </proc/swaps)" -le 1 ] || echo "swap is on here but off on $1: the kubelet would not start" ;;
 		esac
 	done
