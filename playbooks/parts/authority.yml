@@ -1,4 +1,5 @@
-# Who is trusted changes on every node, then whoever has read it restarts: control planes and kubelets, no other pods.
+# Who is trusted changes on every node, then whoever has read it restarts: control planes, kubelets, and static pods
+# that mount a kubeconfig; no other pods.
 # `trust` is `old and new`, `new and old` or `new`. The first one signs.
 - name: Update who is trusted
   hosts: "{{ cluster.kube.authority.nodes | list }}"
@@ -118,6 +119,11 @@
         state: current
       timeout: 600
 
+    # kube-vip holds the API's address only while it can use this host's API server.
+    - name: Restart the pods that mount a changed kubeconfig
+      stale_pods:
+      timeout: 600
+
 # A kubelet that starts also gets new tokens for its pods.
 - name: Restart the kubelets
   hosts: "{{ cluster.kube.authority.nodes | list }}"
@@ -139,6 +145,10 @@
         TZ: UTC
       register: kubelet
       changed_when: kubelet.stdout == 'restarted'
+
+    - name: Restart the pods that mount a changed kubeconfig
+      stale_pods:
+      timeout: 600
 
     - name: Wait until the node is ready
       kube_node:

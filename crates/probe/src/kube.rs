@@ -128,6 +128,7 @@ async fn inspect(
     let start = script::prelude(limits)
         + &layout.script()
         + &inputs
+        + &super::kubeconfig_readers::script(&layout)
         + &shell::kubernetes()
         + &server_layout()
         + REQUEST

@@ -66,6 +66,8 @@ for process in /proc/[0-9]*; do
 		;;
 	esac
 done
+section kubeconfig_readers
+kubeconfig_readers
 section containers
 [ -z "$has_containers" ] || echo '|yes'
 

@@ -24,6 +24,7 @@ mod history;
 mod host;
 mod kube;
 mod kube_layout;
+pub mod kubeconfig_readers;
 mod largest_prefix;
 mod layout;
 mod log;

@@ -3,6 +3,7 @@
 use super::exits::{self, value, values};
 use super::node_state;
 use super::sections::Sections;
+use crate::kubeconfig_readers::stale;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
 use rrecover_formats::log;
@@ -104,6 +105,10 @@ pub(super) fn with_pods(
         endpoint: endpoint(sections, stored.as_deref(), layout),
         static_pod_path: layout.static_pod_path.clone(),
         manifests: layout.read_pods().to_vec(),
+        stale_pods: stale(sections.lines("kubeconfig_readers"), facts.now)
+            .into_iter()
+            .map(|it| it.name)
+            .collect(),
         ..facts
     }
 }

@@ -45,6 +45,7 @@ static STEPS: &[&dyn Module] = &[
     &crate::rke1::RkeNodes,
     &crate::rke1::RkeState,
     &crate::salvage::Salvage,
+    &crate::static_pod::StalePods,
     &crate::static_pod::StaticPod,
 ];
 

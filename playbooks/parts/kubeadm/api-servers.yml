@@ -51,3 +51,17 @@
       when: anew and not (item == 'kube-controller-manager' and cluster.etcd.is_held is defined)
       timeout: 600
       vars: {rr_detail: true}
+
+# kube-vip, for one, would lose the API when its old certificate expires. One host at a time, so that another can hold the address.
+- name: Restart other static pods that have read an old kubeconfig
+  hosts: >-
+    {{ [] if before_members or cluster.etcd.restore else (cluster.kube.restart + cluster.kube.renew.hosts | list) | unique }}
+  serial: 1
+  gather_facts: false
+  become: true
+  vars:
+    rr_same_phase: true
+  tasks:
+    - name: Restart the pods that mount a renewed kubeconfig
+      stale_pods:
+      timeout: 600

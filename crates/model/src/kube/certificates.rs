@@ -165,10 +165,14 @@ impl KubeHost {
             written.filter(|written| *written <= now).max()
         };
         let all = READ_AT_START.iter().copied().chain(Distribution::all(|one| one.read_at_start));
-        all.filter_map(move |(process, files)| {
+        let known = all.filter_map(move |(process, files)| {
             let started = self.processes.get(process)?;
             (newest(files)? > started + ROUNDED).then_some(process)
-        })
+        });
+        // A renewal restarts only control planes, and only there do kubeconfigs contain certificates.
+        let pods =
+            self.facts.stale_pods.iter().filter(|_| self.manifests.contains_key("kube-apiserver"));
+        known.chain(pods.map(String::as_str))
     }
 }
 

@@ -46,6 +46,9 @@ pub struct NodeFacts {
     /// The mount points that are configured but not mounted, each with the file that configures it.
     #[serde(skip_serializing_if = "IndexMap::is_empty")]
     pub unmounted: IndexMap<String, String>,
+    /// The static pods, other than the control plane's, that have started before a kubeconfig that they mount was written.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stale_pods: Vec<String>,
     /// Whether swap is on.
     #[serde(skip)]
     pub has_swap: bool,

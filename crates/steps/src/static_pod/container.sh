@@ -1,8 +1,8 @@
 # shellcheck shell=sh enable=check-unassigned-uppercase
 # Finds and restarts a static pod's container through its main process, so that no container runtime client is needed:
 # the kubelet restarts a container that exits. Inputs: PROCESS and WAIT. With AT_ONCE, the process gets no time to
-# finish its requests.
-: inputs "${AT_ONCE-} ${PROCESS-} ${WAIT-} ${pod_log_dir-}"
+# finish its requests. With POD_UID, only that pod's processes count.
+: inputs "${AT_ONCE-} ${POD_UID-} ${PROCESS-} ${WAIT-} ${pod_log_dir-}"
 
 # mains_of NAME: prints `PID START` for each main process with that name in one of the kubelet's containers.
 mains_of() {
@@ -13,7 +13,7 @@ mains_of() {
 		[ "$name" = "${comm:-$1}" ] || continue
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
 		[ "$1" != kube-controller-manager ] || ! grep -qas kube-controllers "$found/cmdline" || continue
-		grep -qs kubepods "$found/cgroup" || continue
+		grep -qs "kubepods${POD_UID:+.*pod$POD_UID}" "$found/cgroup" || continue
 		# The main process is PID 1 in its own namespace.
 		[ "$(sed -n 's/^NSpid:.*[[:space:]]//p' "$found/status" 2>/dev/null)" = 1 ] || continue
 		start=$(sed 's/.*) //' "$found/stat" 2>/dev/null | cut -d ' ' -f 20)

@@ -6,10 +6,12 @@
 //! (docs/decisions/0020-static-pods-by-their-process.md).
 
 mod arguments;
+mod stale;
 #[cfg(test)]
 mod tests;
 
 pub(super) use arguments::set as set_arguments;
+pub(super) use stale::StalePods;
 
 use super::args::{whole_number, wrong};
 use super::host_script::{HostScript, absolute, given, run_directory, text_or};
@@ -118,6 +120,8 @@ impl Module for StaticPod {
 struct Pod {
     name: String,
     process: String,
+    /// The pod's UID, if the process's name does not tell it from other pods.
+    uid: Option<String>,
     layout: Box<KubeLayout>,
     wait: u64,
     /// Whether the container's process gets time to finish its requests before it is killed.
@@ -136,6 +140,7 @@ impl Pod {
         let name = pod_name("name", args.required_text("name")?)?;
         Ok(Self {
             process: text_or(args, "process", &name)?,
+            uid: None,
             layout: kube_layout(context, args).await?,
             wait: whole_number(args, "deadline")?.unwrap_or(WAIT),
             graceful: args.boolean("graceful", true)?,
@@ -281,6 +286,7 @@ impl Pod {
     fn script(&self) -> HostScript {
         script_of(&self.layout)
             .set("PROCESS", &self.process)
+            .set("POD_UID", self.uid.as_deref().unwrap_or_default())
             .set("AT_ONCE", if self.graceful { "" } else { "yes" })
             .then(CONTAINER)
             .then(rrecover_probe::REQUEST)

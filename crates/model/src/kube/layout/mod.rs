@@ -2,6 +2,7 @@
 
 mod control_plane;
 mod endpoints;
+mod kubeconfig_mounts;
 mod kubelet;
 mod located;
 mod runtime;

@@ -1,0 +1,77 @@
+//! Finds the static pods that have started before a kubeconfig that they mount was written, such as kube-vip after a
+//! renewal. Clients of the API read their kubeconfig only once.
+
+use rrecover_model::layout::KubeLayout;
+use rrecover_model::script::variables;
+
+/// The unit of a process's start time in `/proc`, on every architecture that Kubernetes runs on.
+const TICKS_PER_SECOND: i64 = 100;
+/// The tolerance for comparing a start time with a file time, in seconds. Both are rounded.
+const ROUNDED: i64 = 2;
+
+/// The main process of a static pod that runs with an earlier content of a kubeconfig.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StalePod {
+    pub name: String,
+    /// The pod's UID, which is part of its cgroup's name.
+    pub uid: String,
+    /// The name of the process, as the kernel has it.
+    pub process: String,
+    /// The kubeconfig's path on the host.
+    pub file: String,
+}
+
+/// Returns shell code that defines `kubeconfig_readers`. It follows the layout's script.
+pub fn script(layout: &KubeLayout) -> String {
+    let mounts: Vec<String> = layout.kubeconfig_mounts().iter().map(|it| it.join("\t")).collect();
+    variables(&[("kubeconfig_mounts", mounts.join("\n"))]) + include_str!("kubeconfig_readers.sh")
+}
+
+/// Parses the lines that `kubeconfig_readers` prints, without their `|`. A file that was written after `now`, by a wrong
+/// clock, does not count: no restart would change that.
+pub fn stale(lines: &[&str], now: i64) -> Vec<StalePod> {
+    let number = |line: &str, word: &str| line.strip_prefix(word)?.trim().parse::<i64>().ok();
+    let boot = lines.iter().find_map(|line| number(line, "btime "));
+    let stale = |lines: &[&str]| {
+        let [reads, written, stat] = lines else { return None };
+        let [name, uid, file] =
+            reads.strip_prefix("reads ")?.splitn(3, ' ').collect::<Vec<_>>()[..]
+        else {
+            return None;
+        };
+        // The process's name is in parentheses, and may contain anything.
+        let (process, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
+        let started = boot? + fields.split(' ').nth(19)?.parse::<i64>().ok()? / TICKS_PER_SECOND;
+        let written = number(written, "written ")?;
+        (started + ROUNDED < written && written <= now).then(|| StalePod {
+            name: name.to_owned(),
+            uid: uid.to_owned(),
+            process: process.to_owned(),
+            file: file.to_owned(),
+        })
+    };
+    let mut all: Vec<StalePod> = lines.windows(3).filter_map(stale).collect();
+    all.dedup_by(|one, other| (&one.uid, &one.process) == (&other.uid, &other.process));
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pod_is_stale_if_it_has_started_before_its_kubeconfig_was_written() {
+        let stat = format!("stat 7 (kube) vip) S{} 5000 1 2", " 0".repeat(18));
+        let with = |written: &str, now| {
+            stale(&["btime 1000", "reads kube-vip 0a1b /k/admin.conf", written, &stat], now)
+        };
+        let [pod] = &with("written 1060", 2000)[..] else { panic!("not stale") };
+        assert_eq!(
+            [&*pod.name, &pod.uid, &pod.process, &pod.file],
+            ["kube-vip", "0a1b", "kube) vip", "/k/admin.conf"]
+        );
+        assert_eq!(with("written 1051", 2000), []);
+        assert_eq!(with("written 3000", 2000), [], "by a wrong clock");
+        assert_eq!(with("", 2000), [], "the file is gone");
+    }
+}
