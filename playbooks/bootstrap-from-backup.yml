@@ -29,6 +29,13 @@
       loop: "{{ me.programs }}"
       timeout: 1800
 
+    - name: Create rrecover's directory
+      file:
+        path: /var/lib/rrecover
+        state: directory
+        mode: "0700"
+      vars: {rr_detail: true}
+
     # What is half made is not taken for a control plane that works.
     - name: Mark the host as being rebuilt
       copy:
@@ -51,7 +58,7 @@
     # The kubelet of a package retries until it has a configuration, and would then start an empty etcd.
     - name: Stop a kubelet that is installed
       shell: "! systemctl cat kubelet >/dev/null 2>&1 || systemctl stop kubelet"
-      when: cluster.etcd.stacked
+      when: inventory_hostname in cluster.etcd.pods
       vars: {rr_detail: true}
 
     # OpenShift 4's machines have an image for a system: nobody can write there, and nobody needs to.
@@ -97,7 +104,7 @@
       etcd_service:
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        stacked: "{{ cluster.etcd.stacked }}"
+        static_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
 
     - name: Reload systemd
       systemd:
@@ -111,7 +118,7 @@
     - name: Trust the restored CA certificates
       shell: update-ca-certificates || update-ca-trust extract
       failed_when: false
-      when: me.node
+      when: me.kubelet
 
     # Its socket belongs to a group that the package makes.
     - name: Create the group of Docker
@@ -125,7 +132,7 @@
         name: "{{ item }}"
         enabled: true
       loop: "{{ installed.results | map(attribute='sockets') | flatten | unique }}"
-      when: me.node and not ansible_check_mode
+      when: me.kubelet and not ansible_check_mode
 
     # A package starts it with the default configuration.
     - name: Start the container runtime
@@ -135,7 +142,7 @@
         enabled: true
       # In this order: each needs those before it.
       loop: "{{ ['containerd.service', 'crio.service', 'docker.service', 'cri-docker.service', 'cri-dockerd.service'] | intersect(units) }}"
-      when: me.node
+      when: me.kubelet
 
     # Events are kept for an hour, so no backup has them. But no API server is ready without their etcd.
     - name: Configure the etcd for events as a single-member cluster
@@ -175,7 +182,7 @@
         name: kubelet
         state: started
         enabled: true
-      when: me.node
+      when: me.kubelet
 
     - name: Start the timer that renews certificates
       service:

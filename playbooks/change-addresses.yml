@@ -32,7 +32,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        stacked: "{{ cluster.etcd.stacked }}"
+        static_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
       when: inventory_hostname in cluster.etcd.start
 
     - name: Wait for quorum
@@ -153,7 +153,7 @@
         name: etcd
         state: current
         deadline: 300
-      when: is_member and cluster.etcd.stacked
+      when: is_member and inventory_hostname in cluster.etcd.pods
       timeout: 700
 
     # etcd tells the other members.

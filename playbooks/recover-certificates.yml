@@ -27,22 +27,20 @@
         action: issue
         addresses: "{{ cluster.kube.renew.etcd[inventory_hostname] }}"
         kinds: "{{ etcd_certificates | default(['member', 'admin', 'node'] if inventory_hostname in groups.etcd else ['node']) }}"
-        ca_host: "{{ cluster.kube.renew.etcd_ca_host }}"
+        ca_host: "{{ cluster.kube.renew.etcd_ca_host or omit }}"
+        ca_key: "{{ cluster.kube.renew.etcd_ca_key or omit }}"
+        like: "{{ omit if cluster.kube.renew.etcd_ca_host else inventory_hostname }}"
         cert_dir: "{{ cluster.layout[inventory_hostname].cert_dir }}"
         days: "{{ certificates_duration | default(36500) }}"
         renew_before: "{{ renew_before | default(30) }}"
         owner: "{{ etcd_owner | default(cluster.layout[inventory_hostname].user or 'etcd') }}"
       register: issued
 
-    # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
+    # If the other members have it, or this one had it.
     - name: Copy the CA key
-      peer_copy:
-        from: "{{ cluster.kube.renew.etcd_ca_host }}"
-        path: "{{ cluster.layout[cluster.kube.renew.etcd_ca_host].ca_key }}"
-      when: >-
-        inventory_hostname in groups.etcd and inventory_hostname != cluster.kube.renew.etcd_ca_host
-        and etcd_ca_files is not defined
-      no_log: true
+      ca_key:
+        from: "{{ cluster.kube.renew.ca_key_copies[inventory_hostname] }}"
+      when: inventory_hostname in cluster.kube.renew.ca_key_copies and etcd_ca_files is not defined
 
     # With another CA it could not join the others. One that runs is left alone: they would all restart at once.
     - name: Restart etcd if it has not come up
@@ -79,7 +77,8 @@
         state: renewed
         days: "{{ renew_before | default(30) }}"
         node: "{{ cluster.kube.renew.hosts[inventory_hostname] }}"
-        ca_host: "{{ cluster.kube.renew.ca_host }}"
+        ca_host: "{{ cluster.kube.renew.ca_host or omit }}"
+        ca_key: "{{ cluster.kube.renew.ca_key or omit }}"
       timeout: 300
       register: renewed
 

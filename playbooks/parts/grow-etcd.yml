@@ -36,6 +36,11 @@
 
 - import_playbook: okd3/static-pods.yml
 
+- import_playbook: install.yml
+  vars:
+    for_etcd: true
+    rr_phase: Set up etcd members
+
 # New members get all that they need side by side, before etcd's membership changes.
 - name: Prepare new etcd members
   hosts: "{{ cluster.etcd.joining | map(attribute='host') | list }}"
@@ -46,11 +51,15 @@
     layout: "{{ cluster.layout[inventory_hostname] }}"
     peer: "{{ cluster.layout[cluster.etcd.programs_from or inventory_hostname] }}"
     unit: "{{ layout.unit }}"
-    owner: "{{ etcd_owner | default(peer.user or 'etcd') }}"
+    is_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
+    # RKE's container and the manifest of a control plane are there, with their certificates.
+    installs: "{{ etcd_deployment_type | default('') != 'container' and inventory_hostname not in cluster.etcd.stacked_hosts }}"
+    owner: "{{ 'root' if is_pod else etcd_owner | default(peer.user or 'etcd') }}"
     record: "/var/lib/rrecover/joined{{ '' if etcd_unit | default('etcd') == 'etcd' else '-' ~ etcd_unit }}"
     place: "{{ cluster.etcd.places[inventory_hostname] | default({}) }}"
     data_dir: "{{ place.data_dir | default(layout.data_dir) }}"
     at_once: "{{ cluster.etcd.restore is not none and cluster.etcd.restore.at_once }}"
+    members_file: "{{ 'etcd.yaml' if is_pod else (layout if layout.files else peer).members_file }}"
     started: "{{ member.started | default(false) }}"
     pods: "{{ (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) }}"
     rr_phase: Set up etcd members
@@ -70,14 +79,13 @@
           etcd_service:
             state: stopped
             unit: "{{ unit }}"
-            stacked: "{{ cluster.etcd.stacked }}"
+            static_pod: "{{ is_pod }}"
           when: not started
           destructive: true
           undo: systemctl enable --now {{ unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
-        # RKE's container and kubeadm's manifest are there, with their certificates.
         - name: Install it
-          when: etcd_deployment_type | default('') != 'container' and not cluster.etcd.stacked
+          when: installs
           block:
             # A host of another architecture has its own.
             - name: Copy etcd from an existing member
@@ -107,7 +115,8 @@
 
             - name: Write its unit and configuration
               etcd_config:
-                shown_as: "{{ (layout if layout.files else peer).members_file }}"
+                shown_as: "{{ members_file }}"
+                static_pod: "{{ is_pod or omit }}"
                 like: "{{ cluster.etcd.coordinator }}"
                 name: "{{ me.name }}"
                 peer_url: "{{ me.peer_url }}"
@@ -124,23 +133,22 @@
               pki:
                 action: issue
                 ca_host: "{{ cluster.etcd.ca_host or omit }}"
+                ca_key: "{{ cluster.etcd.ca_key or omit }}"
                 like: "{{ cluster.etcd.coordinator }}"
                 signing_dir: "{{ etcd_signing_dir | default(omit) }}"
                 addresses: ["{{ me.peer_url }}", "{{ me.client_url }}"]
                 kinds: "{{ etcd_certificates | default(omit) }}"
                 cert_dir: "{{ layout.cert_dir }}"
-                days: "{{ certificates_duration | default(36500) }}"
+                days: "{{ certificates_duration | default(365 if is_pod else 36500) }}"
                 owner: "{{ owner }}"
               when: "'https:' in me.peer_url ~ me.client_url"
               vars: {rr_detail: true}
 
-            # Every member has it, as in Kubespray: whichever host is lost, its replacement can get certificates.
+            # If the other members have it, or the host that this one replaces had it.
             - name: Copy the CA key
-              peer_copy:
-                from: "{{ cluster.etcd.ca_host }}"
-                path: "{{ cluster.layout[cluster.etcd.ca_host].ca_key }}"
-              when: cluster.etcd.ca_host not in [none, inventory_hostname] and etcd_ca_files is not defined
-              no_log: true
+              ca_key:
+                from: "{{ cluster.etcd.ca_key_copies[inventory_hostname] }}"
+              when: inventory_hostname in cluster.etcd.ca_key_copies and etcd_ca_files is not defined
               vars: {rr_detail: true}
 
             # Its unit may run it as a user who cannot create them.
@@ -171,7 +179,7 @@
             owner: "{{ owner }}"
             mode: "0700"
           when:
-            - etcd_deployment_type | default('') != 'container' and not cluster.etcd.stacked
+            - installs
             - not started and not ansible_check_mode | default(false)
           vars: {rr_detail: true}
 
@@ -298,7 +306,7 @@
 
     - name: Write the new cluster's token
       etcd_config:
-        shown_as: "{{ (layout if layout.files else peer).members_file }}"
+        shown_as: "{{ members_file }}"
         set:
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ restore.token }}"
 
@@ -343,7 +351,7 @@
         listen_address: "{{ ip | default(omit) }}"
         coordinator: "{{ cluster.etcd.coordinator }}"
         members: "{{ cluster.etcd.promised }}"
-        stacked: "{{ cluster.etcd.stacked or omit }}"
+        static_pod: "{{ is_pod or omit }}"
       when: not started
 
     - name: Join
@@ -372,7 +380,7 @@
         # It must match the member list exactly, or etcd refuses to start.
         - name: Configure the initial cluster
           etcd_config:
-            shown_as: "{{ (layout if layout.files else peer).members_file }}"
+            shown_as: "{{ members_file }}"
             set:
               ETCD_INITIAL_CLUSTER: "{{ added.initial_cluster }}"
               ETCD_INITIAL_CLUSTER_STATE: existing
@@ -383,7 +391,7 @@
           etcd_service:
             state: started
             unit: "{{ unit }}"
-            stacked: "{{ cluster.etcd.stacked }}"
+            static_pod: "{{ is_pod }}"
           vars: {rr_detail: true}
 
         - name: Wait until it has caught up, then make it a voter
@@ -416,7 +424,7 @@
           etcd_service:
             state: stopped
             unit: "{{ unit }}"
-            stacked: "{{ cluster.etcd.stacked }}"
+            static_pod: "{{ is_pod }}"
           when: back.withdrawn
           destructive: true
           undo: none; the next run starts it again

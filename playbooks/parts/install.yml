@@ -1,19 +1,23 @@
-# A node gets the packages of an existing one from its own sources, if they have them. All else is copied.
+# A node gets the packages of an existing one from its own sources, if they have them. All else is copied. With
+# `for_etcd`, the hosts are those whose kubelet only runs etcd's pod.
 - name: Install node components
-  hosts: "{{ cluster.kube.joining | rejectattr('joined') | map(attribute='host') | list }}"
+  hosts: >-
+    {{ (cluster.etcd.standalone if for_etcd is defined else cluster.kube.joining) | rejectattr('joined')
+       | map(attribute='host') | list }}
   gather_facts: false
   become: true
   vars:
     rr_phase: Join the nodes
-    me: "{{ cluster.kube.joining | selectattr('host', 'equalto', inventory_hostname) | first }}"
+    is_node: "{{ for_etcd is not defined }}"
+    me: "{{ (cluster.kube.joining if is_node else cluster.etcd.standalone) | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     - name: Install the packages, binaries and configuration of an existing node
       kube_install:
         from: "{{ me.from }}"
         node: "{{ me.node }}"
         address: "{{ me.node_ips | join(',') or me.address or omit }}"
-        proxy: "{{ not me.control_plane }}"
-        endpoint: true
+        proxy: "{{ is_node and not me.control_plane }}"
+        endpoint: "{{ is_node }}"
       register: installed
       timeout: 1800
       vars: {rr_detail: true}
@@ -80,7 +84,7 @@
     - name: Copy the images that every node needs
       container_images:
         from: "{{ me.from }}"
-        node: "{{ me.from_node }}"
-        api_host: "{{ cluster.kube.coordinator }}"
-        images: "{{ node_images | default('needed') }}"
+        node: "{{ me.from_node if is_node else me.node }}"
+        api_host: "{{ cluster.kube.coordinator if is_node else omit }}"
+        images: "{{ node_images | default('needed') if is_node else [] }}"
       timeout: 1800

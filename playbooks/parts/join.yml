@@ -70,7 +70,7 @@
 # Where kubeadm adds an etcd member with each control plane, they join one at a time.
 - name: Join the cluster
   hosts: "{{ cluster.kube.joining | map(attribute='host') | list }}"
-  serial: "{{ 1 if cluster.etcd.stacked and cluster.kube.joining | selectattr('control_plane') | list else '100%' }}"
+  serial: "{{ 1 if cluster.kube.joining | selectattr('host', 'in', cluster.etcd.stacked_hosts) | list else '100%' }}"
   gather_facts: false
   become: true
   vars: &joining
@@ -82,7 +82,7 @@
     address: "{{ me.node_ips | join(',') or me.address or default_address }}"
     proxy_port: "{{ loadbalancer_apiserver_port | default(layout.api_port.value | int) }}"
     # kubeadm adds an etcd member along with the control plane, and has it listen at the same address.
-    adds_member: "{{ cluster.etcd.stacked and me.control_plane and not me.joined }}"
+    adds_member: "{{ inventory_hostname in cluster.etcd.stacked_hosts and not me.joined }}"
     host_in_url: "{{ address.split(',') | first }}"
     peer_url: "https://{{ '[' ~ host_in_url ~ ']' if ':' in host_in_url else host_in_url }}:2380"
     # What became of the member when the join failed; a worker has none.
@@ -102,6 +102,13 @@
         gather_subset: [network]
       when: adds_member and not address
 
+    - name: Copy the CA keys that its predecessor had
+      ca_key:
+        from: "{{ item }}"
+      loop: "{{ me.ca_keys }}"
+      loop_control:
+        label: "{{ item.key }}"
+
     - name: Copy the files that control planes share
       kubeadm:
         state: supplied
@@ -111,6 +118,7 @@
         api_host: "{{ coordinator.name }}"
         api_server: "{{ coordinator.address }}"
         signing_dir: "{{ kube_signing_dir | default(omit) }}"
+        signers: "{{ cluster.kube.signers or omit }}"
       when: adds_member
       vars: {rr_detail: true}
 
@@ -120,7 +128,7 @@
         peer_url: "{{ peer_url }}"
         coordinator: "{{ cluster.etcd.coordinator }}"
         members: "{{ cluster.etcd.promised }}"
-        stacked: true
+        static_pod: true
       when: adds_member
 
     # A host that has joined looks like a node, but the steps below may still be missing.
@@ -137,7 +145,7 @@
         content: "{{ run_id }}\n"
         dest: /var/lib/rrecover/joined
         mode: "0600"
-      when: cluster.etcd.stacked and me.control_plane
+      when: inventory_hostname in cluster.etcd.stacked_hosts
       vars: {rr_detail: true}
 
     - name: Join
@@ -154,6 +162,7 @@
             like: "{{ me.from or omit }}"
             proxy_port: "{{ omit if me.control_plane else proxy_port }}"
             signing_dir: "{{ kube_signing_dir | default(omit) }}"
+            signers: "{{ cluster.kube.signers or omit }}"
           timeout: 900
 
       # A member that doesn't come up only weakens the cluster. Without it the host is reset, and joins anew.
@@ -177,7 +186,7 @@
                 - name: Stop etcd
                   etcd_service:
                     state: stopped
-                    stacked: true
+                    static_pod: true
                   destructive: true
                   undo: none; the next run starts it again
 
@@ -406,8 +415,8 @@
 # The next member does not wait for this. If that one fails to join, the next run finishes these above.
 - name: Finish the control planes that have joined one at a time
   hosts: >-
-    {{ cluster.kube.joining | selectattr('control_plane') | rejectattr('joined') | map(attribute='host') | list
-       if cluster.etcd.stacked else [] }}
+    {{ cluster.kube.joining | selectattr('host', 'in', cluster.etcd.stacked_hosts) | rejectattr('joined')
+       | map(attribute='host') | list }}
   gather_facts: false
   become: true
   vars: *joining

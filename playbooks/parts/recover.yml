@@ -53,7 +53,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
+        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
 
     # If there is no quorum by then, the next round finds out why and decides again.
     - name: Wait for quorum
@@ -238,11 +238,11 @@
       etcd_service:
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
+        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # Without quorum it has no request to finish.
         grace: "{{ 0 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
-        briefly: "{{ cluster.etcd.stacked and inventory_hostname not in cluster.etcd.retire }}"
+        briefly: "{{ inventory_hostname in cluster.etcd.pods and inventory_hostname not in cluster.etcd.retire }}"
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped
 
@@ -301,20 +301,20 @@
           ETCD_INITIAL_CLUSTER_TOKEN: "{{ restore.token }}"
       when:
         - not restore.at_once and etcd_deployment_type | default('') != 'server'
-        - not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.survivor)
+        - not (inventory_hostname in cluster.etcd.pods and inventory_hostname == cluster.etcd.survivor)
       vars: {rr_detail: true}
 
     - name: Start etcd
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        stacked: "{{ omit if cluster.etcd.operator else cluster.etcd.stacked }}"
+        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # As kubeadm/restart.yml does on the other hosts.
         restart_pods: >-
           {{ ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
-             if cluster.etcd.stacked and cluster.kube.serves_first and inventory_hostname in cluster.kube.restart
-                and not (cluster.kube.etcd_servers or cluster.kube.etcd_overrides) else omit }}
+             if inventory_hostname in cluster.etcd.stacked_hosts and inventory_hostname in cluster.kube.restart
+                and cluster.kube.serves_first and not (cluster.kube.etcd_servers or cluster.kube.etcd_overrides) else omit }}
       when: not restore.at_once
       vars: {rr_detail: true}
 

@@ -1,9 +1,9 @@
-# Certificates that openshift-ansible and RKE have issued are signed again as they are, by the authorities that have signed
-# them. Their installers find their files as they left them.
+# Certificates that no tool on their host can renew are reissued as they are, where the key of their CA is. Those are the
+# certificates of openshift-ansible and RKE, and kubeadm's with an external etcd or on a host that lacks a CA's key.
 
 - import_playbook: rke1/state-file.yml
 
-- name: Renew the distribution's certificates
+- name: Reissue certificates
   hosts: "{{ cluster.kube.renew.again | list }}"
   gather_facts: false
   become: true
@@ -13,6 +13,7 @@
       certificate_renewal:
         paths: "{{ cluster.kube.renew.again[inventory_hostname] }}"
         authorities: "{{ cluster.kube.renew.authorities }}"
+        saved_keys: "{{ cluster.kube.renew.saved_keys or omit }}"
       timeout: 300
       # After a run that was cut off, some only have to be read.
       when: cluster.kube.renew.again[inventory_hostname] | length > 0

@@ -144,6 +144,8 @@ pub(crate) fn backup(wanted: &WantedCluster) -> OpenedBackup {
             node: node.map(|node| node.node.clone()),
             address: Some(address.to_owned()),
             files: format!("/backup/{}.files.tar", one.host),
+            control_plane: node.is_some_and(|node| node.control_plane),
+            has_etcd_pod: false,
         }
     });
     OpenedBackup {

@@ -1,7 +1,7 @@
 //! Reads and verifies a fetched backup: a local directory with the decrypted parts and their manifest.
 
 use super::encryption::Passed;
-use super::saved_files::list;
+use super::saved_files::{ca_keys, list};
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
 use rrecover_model::decision::{OpenedBackup, OpenedHost, SnapshotFile};
 use std::fs::File;
@@ -43,13 +43,16 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
             Content::Images => backup.images.push(path),
             Content::EtcdV2 | Content::Packages | Content::Containers => {}
             Content::Files => {
-                backup.stacked |= list(Path::new(&path)).is_ok_and(|it| it.has_stacked_etcd());
+                let archive = list(Path::new(&path)).unwrap_or_default();
+                backup.ca_keys.extend(ca_keys(&part.host, &archive));
                 let known = manifest.hosts.iter().find(|host| host.host == part.host);
                 backup.hosts.push(OpenedHost {
                     host: part.host.clone(),
                     node: known.and_then(|host| host.node.clone()),
                     address: known.and_then(|host| host.address.clone()),
                     files: path,
+                    control_plane: archive.pods().any(|pod| pod.name == "kube-apiserver"),
+                    has_etcd_pod: archive.has_etcd_pod(),
                 });
             }
         }

@@ -2,10 +2,11 @@
 
 use super::{Backup, Content, Identities, Manifest, Part, Store, Temporary, Trusted};
 use rrecover_base::error::{Failure, Kind};
+use rrecover_model::ca_keys::CaKey;
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::kube::last_ran::{Record, digest};
 use rrecover_model::kube::saved::{HostArchive, SavedFiles};
-use rrecover_probe::{describe, manifest};
+use rrecover_probe::{certificate, describe, manifest};
 use std::borrow::Cow;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
@@ -41,6 +42,7 @@ impl RepairSource {
                     let host = backup.manifest.hosts.iter().find(|host| host.host == part.host);
                     let address = host.and_then(|host| host.address.clone());
                     let archive = HostArchive { address, ..self.decrypt(&backup, part).await? };
+                    saved.ca_keys.extend(ca_keys(&part.host, &archive));
                     saved.hosts.insert(part.host.clone(), archive);
                 }
                 Content::Programs if with_programs => {
@@ -96,6 +98,16 @@ fn unusable(path: &Path, error: &io::Error) -> Failure {
 pub fn files_in(manifest: &Manifest, directory: &Path) -> Vec<HostArchive> {
     let parts = manifest.parts.iter().filter(|part| part.content == Content::Files);
     parts.filter_map(|part| list(&directory.join(part.opened())).ok()).collect()
+}
+
+/// Returns the CA keys in the archive of `host`: those that are stored next to their certificates.
+pub(super) fn ca_keys(host: &str, archive: &HostArchive) -> Vec<CaKey> {
+    let is_regular = |path: &str| archive.entries.get(Path::new(path)) == Some(&None);
+    let texts = archive.contents.iter().filter(|(path, _)| is_regular(path));
+    let cas = texts.filter_map(|(path, file)| certificate(path, file.text.as_ref()?));
+    let keys = cas.filter(|ca| ca.authority.is_some()).filter_map(|ca| CaKey::next_to(&ca, host));
+    let keys = keys.filter(|it| is_regular(&it.key));
+    keys.map(|key| CaKey { archive: Some(archive.path.clone()), ..key }).collect()
 }
 
 /// Returns the start of a host's archive of files: its record, as the comment of a pax global header. `tar` ignores such

@@ -344,6 +344,9 @@ pub struct Rebuilt {
     pub images: Vec<String>,
     /// Whether the host becomes a Kubernetes node, rather than only an etcd host.
     pub node: bool,
+    /// Whether the host runs a kubelet: as a node, or for etcd's pod.
+    #[serde(default)]
+    pub kubelet: bool,
     /// The host's member in the separate etcd cluster for Kubernetes events, which is recreated with only this member.
     #[serde(default)]
     pub events: Option<WantedHost>,

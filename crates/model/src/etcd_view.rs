@@ -5,6 +5,7 @@ mod configured;
 mod divergence;
 mod member_health;
 mod peers;
+mod roles;
 mod salvage;
 mod trouble;
 mod words;
@@ -20,6 +21,7 @@ use super::decision::{MemberVerdict, Quorum, SnapshotFile, WantedCluster, Wanted
 use super::goal::Goal;
 use super::paths::Deployment;
 use super::replica::Replica;
+use super::roles::Roles;
 use super::status::{
     Alarm, ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Member,
     MemberView, Reach, Salvaged, Unit,
@@ -52,6 +54,7 @@ pub(super) struct EtcdView<'a> {
     pub(super) wanted: &'a WantedCluster,
     pub(super) status: &'a ClusterStatus,
     pub(super) distribution: Distribution,
+    pub(super) roles: Roles<'a>,
     /// Every etcd cluster that was found, the authoritative one first.
     pub(super) clusters: Vec<Cluster<'a>>,
     /// Whether a running member reported the member list. Otherwise the list is inferred from configuration.
@@ -87,6 +90,7 @@ impl<'a> EtcdView<'a> {
             wanted,
             status,
             distribution,
+            roles: Roles::new(wanted, status),
             clusters,
             membership_seen,
             quorum,
@@ -127,13 +131,6 @@ impl<'a> EtcdView<'a> {
     /// Returns the authoritative cluster: the one that is treated as the real cluster if several were found.
     pub(super) fn authority(&self) -> Option<&Cluster<'a>> {
         self.clusters.first()
-    }
-
-    /// Whether etcd is kubeadm's stacked etcd, whose members are added and removed with their control planes.
-    pub(super) fn stacked(&self) -> bool {
-        let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
-        let was_stacked = self.wanted.backup.as_ref().is_some_and(|backup| backup.stacked);
-        is_stacked(self.status) || (was_stacked && hosts.all(|etcd| etcd.deployment.is_none()))
     }
 
     /// Whether the datastore is etcd. If not, the view has no members. Of empty hosts, only the backup tells.
@@ -183,10 +180,6 @@ impl<'a> EtcdView<'a> {
                 && Replica { host, etcd }.belongs(self.status)
         };
         etcd.log_signs.iter().copied().filter(|sign| !is_outdated(sign)).collect()
-    }
-
-    pub(super) fn broken_group(&self) -> &'static str {
-        if self.stacked() { "broken_kube_control_plane" } else { "broken_etcd" }
     }
 
     /// Returns the cluster ID in hexadecimal.
@@ -486,10 +479,4 @@ impl<'a> EtcdNode<'a> {
     pub(super) fn healthy(&self) -> bool {
         matches!(self.verdict, MemberVerdict::Healthy | MemberVerdict::ServingWithoutSsh)
     }
-}
-
-/// Whether any host runs kubeadm's stacked etcd.
-pub(super) fn is_stacked(status: &ClusterStatus) -> bool {
-    let etcd = status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    etcd.filter_map(|etcd| etcd.deployment).any(|one| one == Deployment::Kubeadm)
 }

@@ -7,6 +7,7 @@
 mod adopt;
 pub mod assess;
 pub mod backup_source;
+pub mod ca_keys;
 pub mod chain;
 pub mod decide;
 pub mod decision;
@@ -28,6 +29,7 @@ pub mod paths;
 pub mod quorum;
 mod quorum_options;
 mod replica;
+mod roles;
 pub mod script;
 pub mod served;
 pub mod status;

@@ -1,7 +1,7 @@
 //! Verifies the outcome of a decision, using only a new probe of the cluster.
 
 use super::chain::{does_not_work, unrepaired};
-use super::decide::{decide, diagnose, strangers};
+use super::decide::{decide, diagnose, has_stale_config, strangers};
 use super::decision::{
     Action, Decision, JoiningMember, MemberVerdict, Verification, WantedCluster,
 };
@@ -317,10 +317,14 @@ fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
         findings
             .extend(astray.map(|(path, url)| format!("`{path}` on {host} still points to {url}")));
     }
+    if kube.stale_config && has_stale_config(view, &decision.etcd.promised) {
+        findings.push("`kubeadm-config` doesn't list the current members".to_owned());
+    }
     for host in kube.api_servers.iter().map(|one| &one.name) {
         let manifest = seen(host).and_then(|kube| kube.manifests.get("kube-apiserver"));
         let Some(manifest) = manifest.filter(|one| !one.etcd_servers.is_empty()) else { continue };
-        if !kube.etcd_servers.is_empty() && !same_urls(&manifest.etcd_servers, &kube.etcd_servers) {
+        let follows = !kube.etcd_servers.is_empty() && !decision.etcd.is_stacked(host);
+        if follows && !same_urls(&manifest.etcd_servers, &kube.etcd_servers) {
             findings.push(format!("`--etcd-servers` on {host} doesn't list the current members"));
         }
         if !kube.etcd_overrides.is_empty() && manifest.etcd_overrides != kube.etcd_overrides {

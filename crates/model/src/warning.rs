@@ -18,13 +18,14 @@ impl Warning {
     pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
     pub(super) const QUOTA: Self = Self("etcd-quota");
     pub(super) const ROLE: Self = Self("no-role");
+    pub(super) const SINGLE_CA_KEY: Self = Self("single-ca-key");
     pub(super) const SINGLE_ENDPOINT: Self = Self("single-endpoint");
     pub(super) const SLOW_DISK: Self = Self("slow-disk");
     pub(super) const STARTED_EMPTY: Self = Self("started-empty");
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UNMOUNTED: Self = Self("unmounted-disk");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 14] = [
+    const ALL: [Self; 15] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::CLOCK,
@@ -33,6 +34,7 @@ impl Warning {
         Self::KUBECONFIG,
         Self::QUOTA,
         Self::ROLE,
+        Self::SINGLE_CA_KEY,
         Self::SINGLE_ENDPOINT,
         Self::SLOW_DISK,
         Self::STARTED_EMPTY,

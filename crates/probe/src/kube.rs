@@ -18,7 +18,7 @@ use rrecover_model::paths::EtcdPaths;
 use rrecover_model::script::variables;
 use rrecover_model::status::Unit;
 use rrecover_ssh::{Connection, RunAs, TransportError, quote};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
@@ -96,6 +96,7 @@ async fn inspect(
     let inputs = variables(&[
         ("etcd_urls", etcd_urls.join(" ")),
         ("etcd_ca", etcd_ca),
+        ("more_certificates", etcd_certificate.clone()),
         ("etcd_certificate", etcd_certificate),
         ("etcd_key", etcd_key),
         ("etcd_certs", etcd.cert_dir.clone()),
@@ -201,7 +202,10 @@ pub(super) fn read(sections: &Sections<'_>, layout: Box<KubeLayout>) -> KubeHost
         pairs("units").into_iter().map(|(name, state)| (name, unit(state))).collect();
     let is = |name: &&&str| units.get(**name).is_some_and(|unit| *unit != Unit::Absent);
     let runtime = value(sections.lines("runtime"), "unit").or(RUNTIMES.iter().find(is).copied());
-    let (certificates, kubeconfigs) = certificates::read(sections.lines("certificates"));
+    let (mut certificates, kubeconfigs) = certificates::read(sections.lines("certificates"));
+    // The API server's certificate for etcd may be in one of the usual directories too.
+    let mut seen = HashSet::new();
+    certificates.retain(|one| seen.insert((one.path.clone(), one.not_after)));
     let node = certificates.iter().find_map(|one| one.common_name.strip_prefix("system:node:"));
     let tools = pairs("tools");
     let processes = processes(&pairs("processes"));

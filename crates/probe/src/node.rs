@@ -8,7 +8,9 @@ use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
 use rrecover_formats::log;
 use rrecover_model::kube::by_hand::added_by_hand;
-use rrecover_model::kube::endpoint::{EndpointFacts, control_plane_endpoint, kube_vip_address};
+use rrecover_model::kube::endpoint::{
+    EndpointFacts, control_plane_endpoint, etcd_endpoints, kube_vip_address,
+};
 use rrecover_model::kube::facts::{
     DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
 };
@@ -102,6 +104,7 @@ pub(super) fn with_pods(
     NodeFacts {
         added_by_hand: added_by_hand(layout.read_pods(), &configured),
         has_kubeadm_config: stored.is_some(),
+        etcd_endpoints: stored.as_deref().map(etcd_endpoints).unwrap_or_default(),
         endpoint: endpoint(sections, stored.as_deref(), layout),
         static_pod_path: layout.static_pod_path.clone(),
         manifests: layout.read_pods().to_vec(),

@@ -7,13 +7,15 @@
 #   link           a symbolic link and its target
 #   service, socket, group, user, tool, module, sysctl, address, name, swap  other properties of this host
 : inputs "${cni_path-} ${config_dir-} ${kubelet_config-} ${kubelet_config_dir-} ${manifest_dir-} ${proxy-} ${runtime-}"
-: inputs "${runtime_binary-} ${runtime_files-} ${kubeadm_files-}"
+: inputs "${runtime_binary-} ${runtime_files-} ${kubeadm_files-} ${kubelet_kubeconfig-}"
 
 say() { printf '%s\t%s\n' "$1" "$2"; }
 found() { command -v "$1" >/dev/null && path=$(command -v "$1") && [ "${path#/}" != "$path" ]; }
 files() { find -L "$@" -type f 2>/dev/null; }
 
 docker=${docker:-no}
+# kubeadm writes no files for a standalone kubelet, so its peer needs them all.
+[ -z "${kubelet_kubeconfig-}" ] || [ -e "$kubelet_kubeconfig" ] || kubeadm_files=/nowhere
 pid=$(unit_property kubelet.service MainPID)
 if [ "$docker" = no ] && [ "${pid:-0}" = 0 ]; then
 	echo "the kubelet is not running on this host" >&2

@@ -59,6 +59,7 @@ impl Run {
         if let Some(source) = &*self.session.repair_source {
             let (files, manifest) = source.files(status.lacks_programs()).await?;
             self.is_own(&manifest, source.directory.path(), &status)?;
+            wanted.saved_keys.clone_from(&files.ca_keys);
             wanted.saved_files = Some(files);
             self.session.add_evidence(pool, wanted, &mut status, u64::MAX).await;
         }

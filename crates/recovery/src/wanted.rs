@@ -59,6 +59,11 @@ impl Session {
             || self.lookup(&first, "kube_signing_dir")?.is_some();
         wanted.snapshot_origin.clone_from(&self.snapshot_origin);
         wanted.backup = self.backup_for(&wanted, &first)?;
+        // A backup that only supplies the snapshot can sign certificates too.
+        let restores = matches!(wanted.goal, Goal::Recover | Goal::RollBack);
+        let opened =
+            wanted.backup.clone().or_else(|| restores.then(|| self.backup(&first).ok())?);
+        wanted.saved_keys = opened.map(|backup| backup.ca_keys).unwrap_or_default();
         let given = self.lookup(&first, "etcd_snapshot")?;
         // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {

@@ -7,6 +7,7 @@ static STEPS: &[&dyn Module] = &[
     &crate::api_clients::ApiClients,
     &crate::api_endpoint::ApiEndpoint,
     &crate::api_proxy::ApiProxy,
+    &crate::ca_key::CopyCaKey,
     &crate::certificate_reissue::CertificateRenewal,
     &crate::cni_config::CniConfig,
     &crate::container_images::ContainerImages,

@@ -94,7 +94,8 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
         })),
         "kubeadm" if text("state") == Some("joined") => {
             let peer = text("api_host").filter(|_| is("control_plane"));
-            let external = text("signing_dir").is_some_and(|directory| !directory.is_empty());
+            let external = text("signing_dir").is_some_and(|directory| !directory.is_empty())
+                || !keys("signers").is_empty();
             let shared = peer.map(|peer| Need::SharedFiles { peer: peer.to_owned(), external });
             shared.into_iter().chain([Need::NodeDirectories, RunDirectory]).collect()
         }

@@ -11,18 +11,18 @@
   any_errors_fatal: true
   vars:
     rr_brings_back: the API
-    members: "{{ cluster.kube.etcd_servers | join(',') }}"
+    members: "{{ '' if inventory_hostname in cluster.etcd.stacked_hosts else cluster.kube.etcd_servers | join(',') }}"
     overrides: "{{ cluster.kube.etcd_overrides }}"
     anew: "{{ inventory_hostname in cluster.kube.restart }}"
     # By restart.yml, so that they only have to come up.
-    is_restarted: "{{ before_members and not (members or overrides) }}"
+    is_restarted: "{{ before_members and not (cluster.kube.etcd_servers or overrides) }}"
   tasks:
     # Its etcd client certificate may have been lost together with the local etcd member.
     - name: Restore the files that control planes share
       kubeadm:
         state: supplied
         api_host: "{{ cluster.kube.coordinator }}"
-      when: anew and not is_restarted and inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
+      when: anew and not is_restarted and inventory_hostname not in [cluster.kube.coordinator] + cluster.etcd.stacked_hosts
 
     # After repeated crashes it waits up to five minutes before it restarts a pod.
     - name: Restart the kubelet

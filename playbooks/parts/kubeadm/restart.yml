@@ -16,7 +16,7 @@
       kubeadm:
         state: supplied
         api_host: "{{ cluster.kube.coordinator }}"
-      when: inventory_hostname != cluster.kube.coordinator and not cluster.etcd.stacked
+      when: inventory_hostname != cluster.kube.coordinator and inventory_hostname not in cluster.etcd.stacked_hosts
 
     # Starting etcd's pod has just done the same on its host.
     - name: Restart the kubelet and the control plane's pods
@@ -25,5 +25,5 @@
         state: restarted
         restart_pods: [kube-controller-manager, kube-scheduler]
         ready: false
-      when: not (cluster.etcd.stacked and inventory_hostname == cluster.etcd.restore.host)
+      when: not (inventory_hostname in cluster.etcd.stacked_hosts and inventory_hostname == cluster.etcd.restore.host)
       timeout: 600

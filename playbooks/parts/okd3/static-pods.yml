@@ -1,9 +1,8 @@
 # Masters of OpenShift 3.10 and later have their kubelet run etcd.
 - name: Prepare the static pods of new etcd members
   hosts: >-
-    {{ cluster.etcd.joining | map(attribute='host') | list
-       if not cluster.etcd.stacked
-          and (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) else [] }}
+    {{ cluster.etcd.joining | map(attribute='host') | reject('in', cluster.etcd.pods) | list
+       if (cluster.etcd.places[cluster.etcd.programs_from] | default({})).manifest_dir | default('', true) else [] }}
   gather_facts: false
   become: true
   vars:

@@ -22,8 +22,17 @@ use std::sync::Arc;
 const OF_BACKUP: [&str; 3] = ["bootstrap-from-backup", "restore-etcd-v2", "restore-files"];
 const OF_SNAPSHOT: [&str; 3] =
     ["recover-control-plane", "recover-single-node", "restore-cluster-state"];
-/// The playbooks that repair hosts. With only `--identity`, they may take files from the newest backup.
-const REPAIRING: [&str; 2] = ["recover-control-plane", "recover-single-node"];
+/// The playbooks that repair hosts or sign certificates. With only `--identity`, they may take files and CA keys from
+/// the newest backup.
+const REPAIRING: [&str; 7] = [
+    "add-control-plane",
+    "grow-etcd",
+    "recover-certificates",
+    "recover-control-plane",
+    "recover-single-node",
+    "replace-control-plane",
+    "replace-etcd",
+];
 
 /// A backup that was decrypted or unzipped for a run, and is deleted after it.
 #[expect(dead_code, reason = "the directory and the lock are only held")]

@@ -141,6 +141,7 @@ async fn diagnose(
         };
         match files.await {
             Ok((files, source)) => {
+                wanted.saved_keys.clone_from(&files.ca_keys);
                 wanted.saved_files = Some(files);
                 session.salvage_with(source, &pool, &wanted, &mut status).await;
                 session.add_evidence(&pool, &wanted, &mut status, 0).await;

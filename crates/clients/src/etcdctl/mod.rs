@@ -48,6 +48,9 @@ pub const BIN_DIR: Parameter = Parameter::optional("bin_dir");
 /// The kubelet's directory, where kubeadm's own etcd has its manifest.
 pub const MANIFEST_DIR: Parameter = Parameter::optional("manifest_dir");
 
+/// Whether the host's etcd is a static pod with kubeadm's manifest, which a new host does not show.
+pub const STATIC_POD: Parameter = Parameter::optional("static_pod").or(&["stacked"]);
+
 /// Where Kubespray puts certificates.
 pub const DEFAULT_CERT_DIR: &str = "/etc/ssl/etcd/ssl";
 /// The systemd unit; by default, that of the etcd cluster being recovered.
@@ -58,8 +61,8 @@ pub fn paths(context: &Context, args: &Args) -> Result<EtcdPaths, ModuleError> {
     let kube = super::kube_layout::declared(context, args)?;
     let variable = context.templates.expression("etcd_deployment_type | default('')").ok();
     let variable = variable.and_then(|value| value.as_str().and_then(Deployment::named));
-    let deployment = match given(args, "stacked")? {
-        Some(_) if args.boolean("stacked", false)? => Some(Deployment::Kubeadm),
+    let deployment = match given(args, STATIC_POD.name)? {
+        Some(_) if args.boolean(STATIC_POD.name, false)? => Some(Deployment::Kubeadm),
         Some(_) if variable != Some(Deployment::Container) => Some(Deployment::Host),
         _ => variable,
     };

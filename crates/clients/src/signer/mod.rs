@@ -1,32 +1,77 @@
-//! Signs certificates on the host that has the CA's key. Only requests and certificates are transferred.
+//! Signs certificates where the CA's key is: on a host, or on this machine if a backup has it. Only requests and
+//! certificates are transferred.
 
 mod certificate;
+mod saved;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
 mod tests;
 
 pub use certificate::{Certificate, ip_address};
+pub use saved::saved_file;
 
 use indexmap::IndexMap;
+use rrecover_model::ca_keys::CaKey;
+use rrecover_model::layout::parent;
 use rrecover_model::script::CA;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Context, ModuleError};
-use rrecover_ssh::Input;
+use rrecover_ssh::{Input, LocalConnection};
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
+use std::sync::Arc;
+use tempfile::TempDir;
 
 /// The shell functions `first_certificate` and `with_certificate`.
 pub const PEM: &str = include_str!("pem.sh");
 
 /// The CAs of one host.
 pub struct Signer<'a> {
-    host: &'a Context,
-    cas: &'a [String],
+    host: Context,
+    cas: Vec<String>,
     chain: &'a str,
+    /// The private directory with a key from a backup, which is deleted with the signer.
+    _unpacked: Option<TempDir>,
 }
 
 impl<'a> Signer<'a> {
     /// `cas` are the absolute paths of CA certificates on `host`. Each has its key next to it, and need not exist.
-    pub fn new(host: &'a Context, cas: &'a [String]) -> Self {
-        Self { host, cas, chain: "" }
+    pub fn new(host: &Context, cas: &[String]) -> Self {
+        Self { host: host.clone(), cas: cas.to_vec(), chain: "", _unpacked: None }
+    }
+
+    /// Returns the signer for one CA, wherever its key is. `task` is that of any host.
+    ///
+    /// # Errors
+    /// The key's host is unreachable, or the backup cannot be read.
+    pub async fn of(task: &Context, key: &CaKey) -> Result<Self, ModuleError> {
+        let Some(archive) = &key.archive else {
+            return Ok(Self::new(
+                &task.on(&key.host).await?,
+                std::slice::from_ref(&key.certificate),
+            ));
+        };
+        let failed =
+            |error| ModuleError::Failed(format!("cannot unpack a CA next to `{archive}`: {error}"));
+        // The decrypted backup is there already, and is deleted even if this process is killed.
+        let mut builder = tempfile::Builder::new();
+        let directory = builder
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir_in(parent(archive))
+            .map_err(failed)?;
+        for (name, path) in [("ca.crt", &key.certificate), ("ca.key", &key.key)] {
+            std::fs::write(directory.path().join(name), saved_file(archive, path)?)
+                .map_err(failed)?;
+        }
+        let ca = std::path::absolute(directory.path().join("ca.crt")).map_err(failed)?;
+        let connection = Arc::new(LocalConnection::new("this machine"));
+        let host = Context { connection, run_as: None, ..task.clone() };
+        Ok(Self {
+            host,
+            cas: vec![ca.display().to_string()],
+            chain: "",
+            _unpacked: Some(directory),
+        })
     }
 
     /// Adds intermediate CAs, as PEM, to which the key may belong instead.
@@ -96,7 +141,7 @@ impl<'a> Signer<'a> {
             .set("valid_at", &valid_at.map(|time| time.to_string()).unwrap_or_default())
             .then(CA)
             .then(include_str!("sign.sh"))
-            .run_with(self.host, "signing a certificate", "openssl x509 -req", input)
+            .run_with(&self.host, "signing a certificate", "openssl x509 -req", input)
             .await?;
         Ok(Some(output.stdout_text()).filter(|certificate| !certificate.is_empty()))
     }

@@ -58,7 +58,7 @@ impl Before {
             (self.members, self.data) = Default::default();
         }
         let nodes = decision.kube.iter().flat_map(|kube| &kube.joining).map(|node| &node.host);
-        let members = decision.etcd.joining.iter().filter(|_| !decision.etcd.stacked);
+        let members = decision.etcd.joining.iter().filter(|it| !decision.etcd.is_stacked(&it.host));
         for joining in members.map(|member| &member.host).chain(nodes) {
             self.pods.retain(|(host, _), _| host != joining);
         }

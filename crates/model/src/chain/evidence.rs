@@ -39,7 +39,7 @@ pub fn gaps(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, 
         let searches =
             is_lost || causes().flat_map(|it| &it.fault.repairs).any(|it| it.starts_etcd);
         let objects = host.node().is_some_and(|node| {
-            let lost = is_lost.then_some(Link::Manifest(Pod::Etcd)).filter(|_| is_stacked(host));
+            let lost = is_lost.then_some(Link::Manifest(Pod::Etcd)).filter(|_| has_pod(host));
             causes().map(|it| it.link).chain(lost).any(|link| needs_objects(&node, link))
         });
         let probed = host.etcd.and_then(|(_, it)| it.etcd()).map(|etcd| etcd.data.path.clone());
@@ -57,14 +57,14 @@ pub fn gaps(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, 
     Host::all(&cluster, &etcd).values().filter_map(gap).collect()
 }
 
-fn is_stacked(host: &Host<'_>) -> bool {
+fn has_pod(host: &Host<'_>) -> bool {
     host.etcd.is_some_and(|(_, it)| it.is_run(Deployment::Kubeadm))
 }
 
 /// Whether a host that was a member has no readable configuration of etcd.
 fn has_lost_etcd(host: &Host<'_>) -> bool {
     let Some(etcd) = host.etcd.and_then(|(_, it)| it.etcd()) else { return false };
-    if !is_stacked(host) {
+    if !has_pod(host) {
         let has_lost_file =
             etcd.facts.etcd.needs.iter().any(|it| etcd.facts.damaged.contains_key(it));
         return has_lost_file && etcd.layout.as_ref().is_some_and(|it| !it.has_member());

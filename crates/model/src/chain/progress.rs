@@ -138,7 +138,7 @@ fn starts_nothing(node: &Node<'_>) -> bool {
 pub(crate) fn cannot_start(view: &EtcdView<'_>, name: &str) -> bool {
     let cluster = KubeView::new(view.wanted, view.status);
     let hosts = Host::all(&cluster, view);
-    let node = hosts.get(name).and_then(Host::node).filter(|_| view.stacked());
+    let node = hosts.get(name).and_then(Host::node).filter(|_| view.roles.has_pod(name));
     node.is_some_and(|node| node.kube.kubelet == Unit::Active && starts_nothing(&node))
 }
 

@@ -92,7 +92,7 @@ fn kubernetes(view: &EtcdView<'_>, moved: Moved, members: &[JoiningMember]) -> K
         coordinator: ready.or_else(|| control_plane.first().cloned()),
         control_plane,
         proxies: endpoints::senders(view).cloned().collect(),
-        etcd_servers: endpoints::etcd_servers(view.status, nodes.iter(), members),
+        etcd_servers: endpoints::etcd_servers(view, nodes.iter(), members),
         gone: moved.addresses.iter().filter_map(was).collect(),
         api_servers,
         moved,

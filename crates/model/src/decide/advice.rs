@@ -5,7 +5,10 @@
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::refusal_rules::{self, Stage};
 use super::remedy::take_out;
-use super::{drift, join, last_resort, no_data, recovery, refuse, unfinished, unsafe_settings};
+use super::{
+    drift, early_warnings, external_etcd, join, last_resort, no_data, recovery, refuse, unfinished,
+    unsafe_settings,
+};
 use crate::chain::obstacles;
 use crate::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use crate::distribution::Topic;
@@ -17,7 +20,9 @@ use crate::words::PLAY;
 
 /// Returns all remediations for the probed state; empty if etcd is healthy.
 pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
-    if let Some(way) = left(view).or_else(|| left_to_installer(view)) {
+    if let Some(way) =
+        external_etcd::advice(view).or_else(|| left(view)).or_else(|| left_to_installer(view))
+    {
         return vec![way];
     }
     let wanted = WantedCluster {
@@ -38,7 +43,8 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
             let ways = drift::of(&view);
             let follows =
                 || join::control_planes(&view, draft).is_ok_and(|it| it.action != Action::Nothing);
-            if ways.is_empty() && follows() { vec![play()] } else { ways }
+            let ways = if ways.is_empty() && follows() { vec![play()] } else { ways };
+            [ways, early_warnings::soon(&view)].concat()
         }
         Ok(draft) => acting(&view, draft),
     };

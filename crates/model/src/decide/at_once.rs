@@ -28,7 +28,8 @@ pub(super) fn api_serves_first(view: &EtcdView<'_>, joining: &[JoiningMember]) -
 pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str) -> bool {
     let etcd = view.status.hosts.get(host).and_then(|host| host.etcd.as_ref());
     restore.tool_from.is_none()
-        && !view.stacked()
+        // A pod's binaries are in its image, which a new host does not have yet.
+        && !view.roles.has_pod(host)
         // An interrupted restore of all members is completed from the same file, which a salvage does not keep.
         && view.salvaged.is_none()
         && !is_second_attempt(view)

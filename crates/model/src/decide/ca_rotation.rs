@@ -123,7 +123,7 @@ impl<'a> Cluster<'a> {
             return Err(RefusalBuilder::new("I-05", "etcd has no quorum")
                 .remedy("recover quorum first: `rrecover play recover-control-plane`"));
         }
-        grow::clocks(view, nodes.iter().map(|(node, _)| node.host.as_str()))?;
+        grow::clocks(view, nodes.iter().map(|(node, _)| node.host.as_str()), None)?;
         Ok(Self { kube_view, nodes })
     }
 

@@ -83,7 +83,7 @@ fn is_dead(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
 
 /// Returns whether a learner is still catching up and can be promoted later.
 fn is_taken_up(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
-    let learns = node.verdict == MemberVerdict::Learner && !view.stacked();
+    let learns = node.verdict == MemberVerdict::Learner && !view.has_pod(node);
     learns || grow::is_adopted(node)
 }
 
@@ -267,10 +267,12 @@ fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
         && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
 }
 
-/// Returns whether rrecover writes etcd's configuration. False if kubeadm, an Operator or a server like k3s does.
+/// Returns whether rrecover keeps the members' configuration current. It does not if an Operator or a server like k3s
+/// writes it, or in a pod, which any edit restarts.
 fn has_settings(view: &EtcdView<'_>) -> bool {
     let in_server = view.nodes.iter().any(|node| node.is_run(Deployment::Server));
-    !(view.stacked() || view.embedded() || view.operated() || in_server)
+    let has_pods = view.nodes.iter().any(|node| view.has_pod(node));
+    !(has_pods || view.embedded() || view.operated() || in_server)
 }
 
 /// Returns whether the configuration of every reachable member lists exactly these members.

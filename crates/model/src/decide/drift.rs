@@ -2,7 +2,7 @@
 
 use super::grow::left_to_installer;
 use super::survivor::{missing_tools, tool};
-use super::{early_warnings, remedy};
+use super::{endpoints, remedy};
 use crate::chain::{log_command, original_data};
 use crate::decision::{INITIAL_CLUSTER, Remedy};
 use crate::distribution::{Manager, Topic};
@@ -34,7 +34,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     ends.extend(rewritten(view));
     ends.extend(other_members_stored(view));
     ends.extend(stored_as_removed(view));
-    ends.extend(early_warnings::soon(view));
+    ends.extend(endpoints::advice(view));
     ends
 }
 
@@ -161,7 +161,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
     if let Some(how) = left(&hosts[0]).filter(|_| hosts.iter().all(|node| left(node).is_some())) {
         return Some(format!("{list}: {how}; or take {them} out of the inventory").into());
     }
-    let group = etcd_group(view);
+    let group = etcd_group(view, hosts[0]);
     let spare = view.quorum.healthy.saturating_sub(view.quorum.needed);
     let until = match spare {
         0 => "; until then, one more failure loses quorum",
@@ -188,8 +188,8 @@ pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option
     let node = view.wanted.nodes.iter().find(|node| node.host == *host);
     let groups = [
         // An inventory that gets its first host in this group no longer means stacked etcd.
-        ("etcd", !view.stacked()),
-        ("kube_control_plane", view.stacked() || node.is_some_and(|node| node.control_plane)),
+        ("etcd", !view.is_stacked(old)),
+        ("kube_control_plane", view.is_stacked(old) || node.is_some_and(|node| node.control_plane)),
         ("kube_node", node.is_some_and(|node| node.worker)),
     ];
     let groups: Vec<_> = groups.iter().filter(|(_, is_in)| *is_in).map(|(name, _)| *name).collect();
@@ -197,10 +197,11 @@ pub(super) fn add_in_place_of(view: &EtcdView<'_>, old: &EtcdNode<'_>) -> Option
     Some(format!("rrecover inventory add NEWHOST -g {groups} --set ansible_host=ADDRESS"))
 }
 
-fn etcd_group(view: &EtcdView<'_>) -> &'static str {
+/// Returns the inventory group that gives a host a member like `node`.
+fn etcd_group(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
     if view.embedded() {
         view.distribution.conventions().etcd_group
-    } else if view.stacked() {
+    } else if view.is_stacked(node) {
         "kube_control_plane"
     } else {
         "etcd"
@@ -224,7 +225,7 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     if let Some(own) = view.advice(Topic::ThirdMember) {
         return Some(format!("{}: with two members, one failure loses quorum", own.what).into());
     }
-    let (group, join) = if view.stacked() || view.operated() {
+    let (group, join) = if view.voters().all(|node| view.is_stacked(node)) || view.operated() {
         ("kube_control_plane", "add-control-plane")
     } else {
         ("etcd", "grow-etcd")
@@ -240,10 +241,8 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
 
 fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
     let are = are(members.len(), "it is an etcd member", "they are etcd members");
-    let list = names(members);
-    (!members.is_empty()).then(|| {
-        format!("add {list} to the group `{}` in the inventory: {are}", etcd_group(view)).into()
-    })
+    let (list, group) = (names(members), etcd_group(view, members.first()?));
+    Some(format!("add {list} to the group `{group}` in the inventory: {are}").into())
 }
 
 /// Reports etcd configuration values that the installer would overwrite the next time it runs.

@@ -1,6 +1,7 @@
-//! Warns early about expiring certificates, a database near its quota, and a disk that is nearly full.
+//! Warns early about expiring certificates, a database near its quota, a disk that is nearly full, and a CA's
+//! key that only one host has.
 
-use super::quota;
+use super::{quota, signers};
 use crate::chain::disks::{full_for_etcd, nearly_full};
 use crate::decision::Remedy;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
@@ -18,10 +19,16 @@ pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
         })
     };
     let disks = full_for_etcd(view).or_else(|| raise(Warning::DISK, nearly_full(view)));
-    [raise(Warning::CERTIFICATES, certificates(view)), raise(Warning::QUOTA, quota(view)), disks]
-        .into_iter()
-        .flatten()
-        .collect()
+    let keys = raise(Warning::SINGLE_CA_KEY, signers::at_risk(view));
+    [
+        raise(Warning::CERTIFICATES, certificates(view)),
+        raise(Warning::QUOTA, quota(view)),
+        disks,
+        keys,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 /// Warns of etcd certificates that expire soon. In a Kubernetes cluster, the Kubernetes diagnosis reports them instead.

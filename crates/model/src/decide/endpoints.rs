@@ -1,13 +1,15 @@
 //! Decides which clients of the API servers and of etcd need updating when those endpoints change.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use crate::decision::{Action, JoiningMember, WantedNode};
-use crate::etcd_view::{EtcdView, is_stacked};
+use super::names::staying;
+use crate::decision::{Action, JoiningMember, Remedy, WantedNode};
+use crate::etcd_view::EtcdView;
 use crate::kube::decision::{ApiServer, KubeDecision};
 use crate::kube::status::KubeHost;
 use crate::kube_view::KubeView;
 use crate::status::{ClusterStatus, HostStatus, Unit};
 use crate::url::{same_url, same_urls};
+use crate::words::listed;
 
 /// Plans to point every API proxy at the inventory's API servers.
 pub(super) fn proxies(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
@@ -89,22 +91,45 @@ pub(super) fn api_server(node: &WantedNode) -> Option<ApiServer> {
     Some(ApiServer { name: node.host.clone(), address })
 }
 
-/// Returns the members' client URLs if an API server on `nodes` has different URLs in `--etcd-servers`. Returns an
-/// empty list for stacked etcd, where each API server uses only its local member.
+/// Returns the members' client URLs if an API server on `nodes` has different URLs in `--etcd-servers`.
 pub(super) fn etcd_servers<'a>(
-    status: &ClusterStatus,
-    nodes: impl Iterator<Item = &'a WantedNode>,
+    view: &EtcdView<'_>,
+    mut nodes: impl Iterator<Item = &'a WantedNode>,
     members: &[JoiningMember],
 ) -> Vec<String> {
-    if is_stacked(status) {
-        return Vec::new();
-    }
-    let urls: Vec<String> = members.iter().map(|one| one.client_url.clone()).collect();
-    let kubes = nodes.filter_map(|node| kube(status, &node.host));
-    let mut manifests = kubes.filter_map(|kube| kube.manifests.get("kube-apiserver"));
-    let other =
-        manifests.any(|one| !one.etcd_servers.is_empty() && !same_urls(&one.etcd_servers, &urls));
-    if other { urls } else { Vec::new() }
+    let urls = client_urls(members);
+    if nodes.any(|node| has_other_servers(view, &node.host, &urls)) { urls } else { Vec::new() }
+}
+
+fn client_urls(members: &[JoiningMember]) -> Vec<String> {
+    members.iter().map(|one| one.client_url.clone()).collect()
+}
+
+/// Whether the host's `--etcd-servers` are not `urls`. That of a stacked host has only the local member.
+fn has_other_servers(view: &EtcdView<'_>, host: &str, urls: &[String]) -> bool {
+    let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));
+    manifest.is_some_and(|it| !it.etcd_servers.is_empty() && !same_urls(&it.etcd_servers, urls))
+        && !view.roles.is_stacked(host)
+}
+
+/// Whether `kubeadm-config`, with which the next control plane joins, has other external endpoints than `members`.
+pub(crate) fn has_stale_config(view: &EtcdView<'_>, members: &[JoiningMember]) -> bool {
+    let kubes = view.status.hosts.values().filter_map(HostStatus::kube);
+    let mut stored = kubes.map(|kube| &kube.facts.etcd_endpoints).filter(|urls| !urls.is_empty());
+    !members.is_empty() && stored.any(|urls| !same_urls(urls, &client_urls(members)))
+}
+
+/// Advises updating the API servers and `kubeadm-config` if they do not list etcd's members.
+pub(super) fn advice(view: &EtcdView<'_>) -> Option<Remedy> {
+    let members: Vec<JoiningMember> = view.voters().map(staying).collect();
+    let urls = client_urls(&members);
+    let stale = view.roles.control_planes().filter(|host| has_other_servers(view, host, &urls));
+    let mut places: Vec<String> = stale.map(|host| format!("`--etcd-servers` on {host}")).collect();
+    places.extend(has_stale_config(view, &members).then(|| "`kubeadm-config`".to_owned()));
+    (!places.is_empty() && !view.operated()).then(|| {
+        Remedy::from(format!("list etcd's current members in {}", listed(&places, "and")))
+            .by("rrecover play sync-etcd-endpoints")
+    })
 }
 
 /// Returns the new `--etcd-servers-overrides` value; empty if all API servers have the current URLs of the events etcd.
@@ -143,7 +168,8 @@ pub(super) fn listens(view: &EtcdView<'_>, host: &str, members: &[JoiningMember]
     let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));
     let servers = manifest.map_or(&[][..], |manifest| &manifest.etcd_servers);
     let is_there = |url: &String| members.iter().any(|member| same_url(&member.client_url, url));
-    let astray = !view.stacked() && !servers.is_empty() && !servers.iter().any(is_there);
+    let astray =
+        !view.roles.is_stacked(host) && !servers.is_empty() && !servers.iter().any(is_there);
     kube_view.serves(host) || (astray && !members.is_empty())
 }
 
@@ -172,6 +198,7 @@ pub(super) fn proxy_follows(status: &ClusterStatus, host: &str, servers: &[ApiSe
 pub(super) fn follow(status: &ClusterStatus, decision: &KubeDecision) -> bool {
     let mut planes = decision.control_plane.iter().filter_map(|host| kube(status, host));
     decision.etcd_servers.is_empty()
+        && !decision.stale_config
         && decision.etcd_overrides.is_empty()
         && decision.proxies.iter().all(|host| proxy_follows(status, host, &decision.api_servers))
         && decision.endpoint.clients.is_empty()

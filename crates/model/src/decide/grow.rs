@@ -1,12 +1,15 @@
 //! Plans to add etcd members until the cluster matches the inventory.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{at_once, in_place, names as identities};
+use super::{at_once, in_place, names as identities, signers};
+use crate::ca_keys::CaKey;
 use crate::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
 use crate::distribution::Topic;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::kube::decision::JoiningNode;
 use crate::paths::Deployment;
 use crate::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};
+use crate::url::host_of;
 use crate::version::Version;
 
 /// The maximum clock difference between hosts: a new certificate must be valid on all of them immediately.
@@ -29,7 +32,7 @@ impl Base {
     }
 }
 
-/// Returns whether the node is a learner whose interrupted join can be continued. With stacked etcd, such a learner is
+/// Returns whether the node is a learner whose interrupted join can be continued. A pod's learner is
 /// removed instead, and added again.
 pub(super) fn is_adopted(node: &EtcdNode<'_>) -> bool {
     if node.etcd().is_some_and(|etcd| etcd.deployment == Some(Deployment::Kubeadm)) {
@@ -54,7 +57,7 @@ pub(super) fn grow(
         let own = in_place::member(view, node, &members);
         let mut member = own.clone().map_or_else(|| identities::identity(node, &members), Ok)?;
         members.push(member.clone());
-        if view.stacked() && own.is_none() {
+        if view.is_stacked(node) && own.is_none() {
             draft.with_planes.push(member);
             continue;
         }
@@ -89,14 +92,19 @@ pub(super) fn grow(
     if view.embedded() || view.operated() {
         return Ok(());
     }
-    if !view.stacked() {
-        draft.etcd.converge = reached(view, &draft.etcd.promised);
-        draft.etcd.forget_certificates_of = gone(view, &draft.etcd.promised);
-    }
+    draft.etcd.converge = configured(view, &draft.etcd.promised);
+    draft.etcd.forget_certificates_of = gone(view, &draft.etcd.promised);
     let near = draft.etcd.coordinator.clone();
-    draft.etcd.ca_host = ca_host(view, near.as_deref());
+    choose_signer(view, base, draft);
     draft.etcd.programs_from = programs_from(view, near.as_deref(), &joiners);
     draft.etcd.image = image_of(view, draft.etcd.programs_from.as_deref());
+    let is_bare = |member: &&JoiningMember| {
+        let node = joiners.iter().find(|node| node.host == Some(&member.host));
+        node.is_some_and(|node| view.has_pod(node) && !has_member(node))
+    };
+    let bare = draft.etcd.joining.iter().filter(is_bare);
+    draft.etcd.standalone =
+        bare.map(|it| standalone(it, draft.etcd.programs_from.clone())).collect();
     // Hosts that run etcd in a container already have their certificates.
     if joiners.iter().all(|node| node.is_run(Deployment::Container)) {
         return Ok(());
@@ -105,7 +113,20 @@ pub(super) fn grow(
     same_architecture(view, &joiners, draft)?;
     let joining = draft.etcd.joining.iter().map(|member| &member.host);
     let issuers = draft.etcd.ca_host.iter().chain(&draft.etcd.coordinator);
-    clocks(view, joining.chain(issuers).map(String::as_str))
+    clocks(view, joining.chain(issuers).map(String::as_str), &draft.etcd.ca_key)
+}
+
+/// Chooses where the new members' certificates are signed, and which of them get the CA's key.
+fn choose_signer(view: &EtcdView<'_>, base: &Base, draft: &mut DecisionBuilder) {
+    let etcd = &mut draft.etcd;
+    let near = etcd.coordinator.as_deref();
+    etcd.ca_host = ca_host(view, near);
+    let keys = signers::etcd_keys(view, etcd.ca_host.as_deref().or(near));
+    let is_needed = !etcd.joining.is_empty() || !draft.with_planes.is_empty();
+    etcd.ca_key = keys.first().filter(|_| is_needed && etcd.ca_host.is_none()).cloned();
+    let [new, peers] = [&etcd.joining, &base.kept]
+        .map(|members| members.iter().map(|it| it.host.as_str()).collect::<Vec<_>>());
+    etcd.ca_key_copies = signers::for_members(view, &keys, (&new, &peers));
 }
 
 /// Returns the hosts that can join etcd, in inventory order.
@@ -129,8 +150,9 @@ fn joiners<'p, 'a>(
             draft.warn_in_plan(format!("{host} is unreachable, so it doesn't join"));
             continue;
         }
-        if let Some(how) =
-            left_to_installer(view, node).filter(|_| !keeps_container(view, node, draft))
+        if let Some(how) = left_to_installer(view, node)
+            .filter(|_| !keeps_container(view, node, draft))
+            .or_else(|| without_peer(view, node))
         {
             draft.warn(format!("{host} is not a member: {how}"));
             continue;
@@ -165,6 +187,47 @@ fn keeps_container(view: &EtcdView<'_>, node: &EtcdNode<'_>, draft: &DecisionBui
 /// Returns instructions for adding the host to etcd with the installer; `None` if rrecover can add the host.
 pub(super) fn left_to_installer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<String> {
     node.etcd().and(view.advice(Topic::AddMember)).map(|advice| advice.what)
+}
+
+/// Returns why a host cannot be set up like an existing member, because their roles differ. A pod's host gets the kubelet
+/// of its peer, which must be a node's only if both are control planes.
+fn without_peer(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<String> {
+    let (host, roles) = (node.host?, view.roles);
+    let has_pods = view.nodes.iter().any(|peer| view.has_pod(peer));
+    let is_alike = |peer: &str| peer != host && roles.has_pod(peer) && is_standalone(view, peer);
+    if !has_pods || has_member(node) || roles.is_stacked(host) {
+        None
+    } else if !roles.members().any(is_alike) {
+        Some("the other members run on nodes; to add one like them, put the host into `kube_control_plane`".to_owned())
+    } else {
+        (!is_standalone(view, host))
+            .then(|| "the other members run on hosts that are not nodes".to_owned())
+    }
+}
+
+/// Whether the host has etcd's unit or manifest.
+fn has_member(node: &EtcdNode<'_>) -> bool {
+    node.etcd().is_some_and(|etcd| etcd.unit != Unit::Absent)
+}
+
+/// Describes the kubelet that a member's host gets `from` a peer. Its node name is never registered.
+fn standalone(member: &JoiningMember, from: Option<String>) -> JoiningNode {
+    let address =
+        Some(host_of(&member.peer_url)).filter(|it| it.parse::<std::net::IpAddr>().is_ok());
+    JoiningNode {
+        host: member.host.clone(),
+        node: member
+            .host
+            .to_lowercase()
+            .replace(|it: char| !it.is_ascii_alphanumeric() && it != '.', "-"),
+        address: address.map(str::to_owned),
+        from,
+        ..JoiningNode::default()
+    }
+}
+
+fn is_standalone(view: &EtcdView<'_>, host: &str) -> bool {
+    !view.roles.is_node(host) && !view.roles.is_control_plane(host)
 }
 
 fn unfit(node: &EtcdNode<'_>, base: &Base) -> Option<String> {
@@ -220,12 +283,13 @@ fn warn_of_size(members: usize, draft: &mut DecisionBuilder) {
     }
 }
 
-fn reached(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
+/// Returns the reachable hosts of `members` whose configuration lists all members. That of a pod is not kept current.
+pub(super) fn configured(view: &EtcdView<'_>, members: &[JoiningMember]) -> Vec<String> {
     let answers = |host: &str| {
         view.status.hosts.get(host).is_some_and(|status| status.reach == Reach::Reached)
     };
     let hosts = members.iter().map(|member| member.host.clone());
-    hosts.filter(|host| answers(host)).collect()
+    hosts.filter(|host| answers(host) && !view.roles.has_pod(host)).collect()
 }
 
 /// Returns the permanently lost hosts, whose certificates are to be deleted.
@@ -233,6 +297,7 @@ fn gone(view: &EtcdView<'_>, promised: &[JoiningMember]) -> Vec<String> {
     let wanted = view.wanted.hosts.iter();
     wanted
         .filter(|wanted| wanted.declared_broken && !wanted.in_etcd)
+        .filter(|wanted| !view.roles.has_pod(&wanted.host))
         .filter(|wanted| promised.iter().all(|member| member.host != wanted.host))
         .map(|wanted| wanted.host.clone())
         .collect()
@@ -273,9 +338,10 @@ fn programs_from(
 ) -> Option<String> {
     let joins = |host: &str| joiners.iter().any(|node| node.host == Some(host));
     let complete = |etcd: &EtcdHost| etcd.tools.etcd.is_some() && etcd.tools.etcdctl.is_some();
+    let needs_kubelet = joiners.iter().any(|node| view.has_pod(node) && !view.is_stacked(node));
     let sources = sources(view, near).into_iter().filter(|(_, etcd)| complete(etcd));
     let mut sources: Vec<(&str, &EtcdHost)> = sources.collect();
-    sources.sort_by_key(|(host, _)| joins(host));
+    sources.sort_by_key(|(host, _)| (needs_kubelet && !is_standalone(view, host), joins(host)));
     sources.first().map(|(host, _)| (*host).to_owned())
 }
 
@@ -299,11 +365,13 @@ fn ready(
     let has_no_tls = !draft.etcd.joining.is_empty() && draft.etcd.joining.iter().all(is_plain);
     let needs_no_key =
         view.wanted.signs_elsewhere || (is_external && (has_no_tls || joiners.iter().all(has_own)));
-    if draft.etcd.ca_host.is_none() && !needs_no_key {
-        let (key, option) = if is_external {
-            ("ca-key.pem", "-e etcd_signing_dir=DIRECTORY")
+    if draft.etcd.ca_host.is_none() && draft.etcd.ca_key.is_none() && !needs_no_key {
+        let key =
+            if joiners.iter().any(|it| view.has_pod(it)) { "etcd/ca.key" } else { "ca-key.pem" };
+        let option = if is_external {
+            "-e etcd_signing_dir=DIRECTORY"
         } else {
-            ("etcd/ca.key", "-e kube_signing_dir=DIRECTORY")
+            "-e kube_signing_dir=DIRECTORY"
         };
         let elsewhere = Remedy::from(
             "or write certificate requests, and sign them on the machine with the CA key",
@@ -313,7 +381,8 @@ fn ready(
             names(joiners)
         );
         return Err(RefusalBuilder::new("I-19", reason)
-            .remedy("restore the CA key on an etcd host, from a backup or from a powered-off host")
+            .remedy(signers::from_backup())
+            .remedy("or restore the CA key on an etcd host, from a powered-off host")
             .ways([elsewhere.by(option)])
             .remedy("a new CA is never created while members trust the old one"));
     }
@@ -360,13 +429,17 @@ fn same_architecture(
     Ok(())
 }
 
-/// Refuses if the hosts' clocks differ too much, because a new certificate might not be valid yet.
+/// Refuses if the clocks of `hosts` and of those with `keys` differ too much, because a new certificate might not be
+/// valid yet. A key in a backup signs on this machine.
 pub(super) fn clocks<'h>(
     view: &EtcdView<'_>,
     hosts: impl Iterator<Item = &'h str>,
+    keys: impl IntoIterator<Item = &'h CaKey>,
 ) -> Result<(), RefusalBuilder> {
-    let mut offsets: Vec<(i64, &str)> = Vec::new();
-    for host in hosts {
+    let (saved, live): (Vec<&CaKey>, Vec<&CaKey>) =
+        keys.into_iter().partition(|key| key.archive.is_some());
+    let mut offsets = Vec::from_iter(saved.first().map(|_| (0, "this machine")));
+    for host in hosts.chain(live.into_iter().map(|key| key.host.as_str())) {
         let offset = view.status.hosts.get(host).and_then(|host: &HostStatus| host.clock_offset_ms);
         if let Some(offset) = offset.filter(|_| offsets.iter().all(|(_, known)| *known != host)) {
             offsets.push((offset, host));

@@ -22,9 +22,9 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
         let host = &repair.host;
         let is_worker = wanted.hosts.iter().all(|it| it.host != *host)
             && wanted.nodes.iter().all(|it| it.host != *host || !it.control_plane);
-        // Starting a stacked member starts its kubelet.
+        // Starting etcd's pod starts its kubelet.
         let starts = repair.fix == RepairAction::Start { unit: "kubelet".to_owned() }
-            && view.stacked()
+            && view.roles.has_pod(host)
             && repair.consent.is_none()
             && way.as_ref().is_ok_and(|it| it.etcd.start.contains(host));
         let starts_later =

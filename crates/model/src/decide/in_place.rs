@@ -19,7 +19,7 @@ pub(super) fn member(
     members: &[JoiningMember],
 ) -> Option<JoiningMember> {
     let recovers = matches!(view.wanted.goal, Goal::Recover | Goal::RollBack);
-    let host = node.host.filter(|_| view.stacked() && recovers)?;
+    let host = node.host.filter(|_| view.is_stacked(node) && recovers)?;
     let (etcd, kube) = (node.etcd()?, kube(view.status, host)?);
     let config = etcd.config.as_ref()?;
     let member = JoiningMember {

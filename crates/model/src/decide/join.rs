@@ -4,7 +4,7 @@
 //! recover etcd and then the control planes.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{api_endpoint, at_once, endpoints, operator, quorum_kept};
+use super::{api_endpoint, at_once, endpoints, operator, quorum_kept, signers};
 use crate::decision::{Action, WantedNode};
 use crate::etcd_view::EtcdView;
 use crate::kube::decision::{ApiServer, JoiningNode, KubeDecision};
@@ -135,8 +135,9 @@ impl<'p, 'a> Joining<'p, 'a> {
             control_plane: told.iter().map(|node| node.host.clone()).collect(),
             etcd_servers: match draft.etcd.promised.as_slice() {
                 [] => Vec::new(),
-                members => endpoints::etcd_servers(self.view.status, told.iter().copied(), members),
+                members => endpoints::etcd_servers(self.view, told.iter().copied(), members),
             },
+            stale_config: endpoints::has_stale_config(self.view, &draft.etcd.promised),
             etcd_overrides: endpoints::etcd_overrides(self.view, told.iter().copied()),
             gone: self.gone(&works, &restart),
             restart,
@@ -147,6 +148,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             cluster_uid: self.kube_view.cluster_uid().or_else(saved_uid),
             ..KubeDecision::default()
         };
+        signers::for_control_planes(self.view, &mut kube);
         api_endpoint::repoint(self.view, &mut kube);
         let idle = kube.joining.is_empty() && kube.forget.is_empty() && kube.restart.is_empty();
         if idle && endpoints::follow(self.view.status, &kube) {
@@ -269,7 +271,7 @@ impl<'p, 'a> Joining<'p, 'a> {
     fn stays(&self, node: &WantedNode, draft: &mut DecisionBuilder) {
         // Without etcd, no node can be healthy, nor can one whose stacked member the plan replaces.
         let is_replaced = draft.etcd.joining.iter().any(|member| member.host == node.host);
-        if !self.view.quorum.present || (is_replaced && self.view.stacked()) {
+        if !self.view.quorum.present || (is_replaced && self.view.roles.is_stacked(&node.host)) {
             return;
         }
         let host = &node.host;
@@ -420,6 +422,7 @@ impl<'p, 'a> Joining<'p, 'a> {
             from_node: source.map(|source| self.kube_view.name(source)),
             leftovers,
             joined,
+            ca_keys: Vec::new(),
         })
     }
 

@@ -22,6 +22,7 @@ mod drift;
 mod early_warnings;
 mod embedded;
 mod endpoints;
+mod external_etcd;
 mod forecast;
 mod grow;
 mod held;
@@ -51,6 +52,7 @@ mod restore;
 mod restore_checks;
 mod restore_consent;
 mod salvage;
+mod signers;
 mod split_brain;
 mod start;
 mod survivor;
@@ -63,6 +65,7 @@ mod upgrade;
 mod tests;
 
 pub(super) use ca_rotation::strangers;
+pub(super) use endpoints::has_stale_config;
 #[doc(hidden)] // internal
 pub use forecast::restore_after;
 #[doc(hidden)] // internal
@@ -100,7 +103,12 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
     let diagnosis = diagnose(&view);
     match guarded(&view) {
         Ok(mut draft) => {
-            draft.etcd.stacked = view.stacked();
+            let hosts = |test: &dyn Fn(&&str) -> bool| {
+                view.roles.hosts().filter(test).map(str::to_owned).collect()
+            };
+            draft.etcd.pods = hosts(&|host| view.roles.has_pod(host));
+            draft.etcd.stacked_hosts = hosts(&|host| view.roles.is_stacked(host));
+            draft.etcd.stacked = !draft.etcd.stacked_hosts.is_empty();
             let place = |host: &String| wanted.hosts.iter().position(|one| one.host == *host);
             draft.etcd.converge.sort_by_key(place);
             draft.etcd.places = places(&view, &draft.etcd);
@@ -203,6 +211,9 @@ fn diagnose_datastore(view: &EtcdView<'_>) -> Diagnosis {
     let mut diagnosis = diagnosis(view, advice::ways_out(view));
     if let Some(refusal) = no_data::all_mounted(view).err().filter(|_| !view.quorum.present) {
         diagnosis.sentence = format!("etcd has no quorum: {}", refusal.reason);
+    }
+    if let Some(sentence) = external_etcd::sentence(view) {
+        diagnosis.sentence = sentence;
     }
     if unfinished::is_in_place(view) {
         "etcd has no quorum: a restore was started, but not completed"

@@ -43,7 +43,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         view.status.hosts.get(host).is_some_and(|seen| seen.reach == Reach::Reached)
     };
     let hosts = draft.etcd.promised.iter().map(|one| one.host.clone());
-    // Skip stacked etcd: kubeadm writes the member list into its configuration only once.
-    draft.etcd.converge = hosts.filter(|host| !view.stacked() && reached(host)).collect();
+    // kubeadm writes the member list into a pod's manifest only once.
+    draft.etcd.converge = hosts.filter(|host| !view.roles.has_pod(host) && reached(host)).collect();
     Ok(draft)
 }

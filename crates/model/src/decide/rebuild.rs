@@ -194,7 +194,7 @@ fn planned(view: &EtcdView<'_>, backup: &OpenedBackup, hosts: Vec<&str>) -> Outc
 fn has_binaries(view: &EtcdView<'_>, hosts: &[&str]) -> Result<(), RefusalBuilder> {
     let lacks = |host: &&str| {
         let etcd = view.status.hosts.get(*host)?.etcd.as_ref();
-        let what = if view.stacked() {
+        let what = if view.roles.has_pod(host) {
             kube(view, host).filter(|kube| !kube.tools.contains_key("kubelet"))?;
             "there is no `kubelet` binary".to_owned()
         } else {
@@ -325,7 +325,8 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
                 .etcd()
                 .is_some_and(|etcd| etcd.has_data() || (restores(etcd) && !rebuilding(node)))
     };
-    if view.stacked() || view.nodes.iter().any(lives) {
+    // A stacked member comes back with its control plane.
+    if view.nodes.iter().any(|node| view.is_stacked(node) || lives(node)) {
         return Ok(false);
     }
     members_seen(view).map(|()| true)
@@ -390,12 +391,22 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
     let node = nodes.find(|node| node.host == host && (node.control_plane || node.worker));
     let moved = old.address.clone().zip(address(view, host));
     let events = view.wanted.events.iter().find(|member| member.host == host);
+    let kubelet = node.is_some() || view.roles.has_pod(host);
+    // The archives of a standalone kubelet may have drop-ins that would keep a node from registering.
+    let standalone = backup.hosts.iter().filter(|it| it.has_etcd_pod && !it.control_plane);
+    let foreign = standalone.filter(|_| node.is_some() && !view.roles.has_pod(host));
+    let foreign: Vec<&str> = foreign.filter_map(|it| it.files.strip_suffix("files.tar")).collect();
+    let own = |archives: &[String]| {
+        let is_own = |path: &&String| !foreign.iter().any(|stem| path.starts_with(stem));
+        archives.iter().filter(is_own).cloned().collect()
+    };
     Rebuilt {
         host: host.to_owned(),
         files: old.files.clone(),
-        programs: backup.programs.clone(),
-        images: if node.is_some() { backup.images.clone() } else { Vec::new() },
+        programs: own(&backup.programs),
+        images: if kubelet { own(&backup.images) } else { Vec::new() },
         node: node.is_some(),
+        kubelet,
         events: events.cloned(),
         addresses: moved.filter(|(old, new)| old != new).into_iter().collect::<IndexMap<_, _>>(),
     }

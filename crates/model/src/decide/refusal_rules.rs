@@ -9,7 +9,9 @@ use self::Stage::{
     Restore, RollBack,
 };
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
-use super::{divergence, join_address, limit, no_data, refuse, split_brain, unsafe_settings};
+use super::{
+    divergence, external_etcd, join_address, limit, no_data, refuse, split_brain, unsafe_settings,
+};
 use crate::etcd_view::EtcdView;
 
 /// All rules, each with the stages at which it runs. `docs/reference/rules.md` explains their refusal codes.
@@ -19,6 +21,7 @@ const RULES: &[(Check, &[Stage])] = &[
     (State(unsafe_settings::refuse_restarts), &[Goal]),
     (State(refuse::unsupported), &[Goal]),
     (State(refuse::no_snapshot), &[Goal]),
+    (State(external_etcd::is_listed), &[Recovery, Rebuild]),
     (State(split_brain::second_cluster), &[Recovery]),
     (State(split_brain::rival_leaders), &[Recovery]),
     (State(refuse::unasked_rollback), &[RollBack]),

@@ -18,16 +18,20 @@ pub(super) fn unsupported(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     why.map_or(Ok(()), |(reason, way)| Err(RefusalBuilder::new("P07", reason).remedy(way)))
 }
 
-/// Refuses etcd-only changes if kubeadm or an Operator runs etcd, because each member belongs to a control plane node.
+/// Refuses etcd-only changes to members that are stacked or run by an Operator: each belongs to a control plane node.
 pub(super) fn etcd_alone(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
-    let instead = match &view.wanted.goal {
-        Goal::GrowEtcd => "add-control-plane",
-        Goal::Remove(removal) if removal.only_etcd => "remove-node",
-        Goal::Replace(removal) if removal.only_etcd => "replace-control-plane",
-        Goal::RepairPeerUrls => "replace-control-plane",
+    let every_member = || view.roles.members().all(|host| view.roles.is_stacked(host));
+    let any_of = |hosts: &[String]| hosts.iter().any(|host| view.roles.is_stacked(host));
+    let (instead, are_stacked) = match &view.wanted.goal {
+        Goal::GrowEtcd => ("add-control-plane", every_member()),
+        Goal::Remove(removal) if removal.only_etcd => ("remove-node", any_of(&removal.hosts)),
+        Goal::Replace(removal) if removal.only_etcd => {
+            ("replace-control-plane", any_of(&removal.hosts))
+        }
+        Goal::RepairPeerUrls => ("replace-control-plane", every_member()),
         _ => return Ok(()),
     };
-    let who = match (view.stacked(), view.operated()) {
+    let who = match (are_stacked, view.operated()) {
         (true, _) => "kubeadm runs etcd".to_owned(),
         (_, true) => format!("{}'s operator runs etcd", view.distribution.conventions().title),
         _ => return Ok(()),

@@ -86,7 +86,7 @@ pub(crate) fn take_out(view: &EtcdView<'_>, hosts: &[String], only_etcd: bool) -
 /// Advises removing the broken mark from healthy hosts; otherwise the next run would treat them as broken.
 pub(super) fn unmark(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Remedy {
     let (list, are) = (names(nodes), are(nodes.len(), "is", "are"));
-    let group = view.broken_group();
+    let group = view.broken_group(nodes);
     let unmark = |node: &EtcdNode<'_>| format!("rrecover inventory unmark {}", node.label());
     if let [one] = nodes
         && one.in_etcd()

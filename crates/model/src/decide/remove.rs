@@ -3,7 +3,7 @@
 use super::dead_members::{dead_member, is_converged};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::names::coordinator;
-use super::{api_endpoint, embedded, endpoints, grow, names};
+use super::{api_endpoint, embedded, endpoints, grow, names, signers};
 use crate::decision::{Action, JoiningMember, WantedNode};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::goal::Removal;
@@ -32,8 +32,10 @@ pub(super) fn decide(
     leaving.confirm(&mut draft);
     // A leaving host may hold the only copy of the CA, so the remaining hosts must get the CA first.
     draft.etcd.ca_host = joined.ca_host.or_else(|| grow::ca_host(view, None));
+    (draft.etcd.ca_key, draft.etcd.ca_key_copies) = (joined.ca_key, joined.ca_key_copies);
     (draft.etcd.programs_from, draft.etcd.image) = (joined.programs_from, joined.image);
     draft.etcd.joining.clone_from(&joined.joining);
+    draft.etcd.standalone = joined.standalone;
     draft.etcd.operator = joined.operator;
     if let Some(kube) = &mut draft.kube {
         // Keep only hosts that are control planes or join in this run; the others have no API server.
@@ -44,8 +46,10 @@ pub(super) fn decide(
         kube.cluster_uid = nodes.cluster_uid;
         (kube.joining, kube.forget) = (nodes.joining, nodes.forget);
         kube.kubelets = nodes.kubelets;
+        signers::for_control_planes(view, kube);
         api_endpoint::repoint(view, kube);
     }
+    signers::warn_of_leaving(view, &removal.hosts, &mut draft);
     if !leaving.anything(&draft) {
         draft.action = Action::Nothing;
         draft.confirm.clear();
@@ -115,16 +119,11 @@ impl<'a> Leaving<'_, 'a> {
         etcd.coordinator = coordinator(view, &stays);
         etcd.retire = self.retire();
         etcd.embedded = view.embedded().then(|| embedded::unchanged(view));
-        if !view.stacked() && !view.embedded() {
-            etcd.forget_certificates_of = self
-                .removal
-                .hosts
-                .iter()
-                .filter(|host| view.wanted.hosts.iter().any(|wanted| wanted.host == **host))
-                .cloned()
-                .collect();
-            etcd.converge =
-                kept.iter().map(|one| one.host.clone()).filter(|host| self.reached(host)).collect();
+        if !view.embedded() {
+            let has_unit = |host: &&String| view.roles.is_member(host) && !view.roles.has_pod(host);
+            etcd.forget_certificates_of =
+                self.removal.hosts.iter().filter(has_unit).cloned().collect();
+            etcd.converge = grow::configured(view, &kept);
         }
         etcd.dead = dead.iter().filter_map(|node| dead_member(node)).collect();
         if !dead.is_empty() {
@@ -260,7 +259,8 @@ impl<'a> Leaving<'_, 'a> {
                 .cloned()
                 .collect(),
             control_plane: only(told.iter().map(|node| node.host.clone()).collect(), kubeadm),
-            etcd_servers: endpoints::etcd_servers(self.view.status, told.iter().copied(), members),
+            etcd_servers: endpoints::etcd_servers(self.view, told.iter().copied(), members),
+            stale_config: endpoints::has_stale_config(self.view, members),
             etcd_overrides: endpoints::etcd_overrides(self.view, told.iter().copied()),
             gone: self.nodes().iter().filter_map(|host| self.api_server(host)).collect(),
             ..KubeDecision::default()

@@ -110,7 +110,7 @@ pub(super) fn confirm_unseen(view: &EtcdView<'_>, draft: &mut DecisionBuilder) {
     if unseen.is_empty() {
         return;
     }
-    let (list, group) = (names(&unseen), view.broken_group());
+    let (list, group) = (names(&unseen), view.broken_group(&unseen));
     let (are, they, serve) = match unseen.len() {
         1 => ("is", "it", "serves"),
         _ => ("are", "they", "serve"),
@@ -184,7 +184,7 @@ fn compare(
                 "{label} is at revision {revision}, {} revisions ahead of {host} at {chosen}{}",
                 revision - chosen,
                 if other.declared() {
-                    format!("; to restore from {label}, take it out of `{}`", view.broken_group())
+                    format!("; to restore from {label}, take it out of `{}`", view.broken_group(&[other]))
                 } else {
                     String::new()
                 }

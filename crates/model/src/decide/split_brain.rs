@@ -66,10 +66,11 @@ fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
     let answers = cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id));
     let members: Vec<String> = answers.map(|member| member.name.clone()).collect();
     let all_reached = hosts.len() == cluster.views.len();
+    let are_units = all_reached && !hosts.iter().any(|host| view.roles.has_pod(host));
     let names = if all_reached { hosts.into_iter().cloned().collect() } else { members };
     let on = listed(&names, "and");
     let revision = cluster.views.values().map(|view| view.revision).max().unwrap_or(0);
-    let stop = if all_reached && !view.stacked() {
+    let stop = if are_units {
         Remedy::from(format!("if {id:x} is the wrong cluster, stop it, then try again"))
             .by(format!("rrecover exec -b {} -- systemctl disable --now etcd", names.join(",")))
     } else {

@@ -90,7 +90,7 @@ fn is_replaced(node: &EtcdNode<'_>) -> bool {
 ///
 /// Each restore has its own token, stored in the restore record and in every member's configuration. There are two
 /// exceptions. A run that was interrupted between swapping in restored data and recording it leaves only the
-/// moved-aside data; such a host starts first, alone. And stacked members have no token in their configuration, so they
+/// moved-aside data; such a host starts first, alone. And pods have no token in their configuration, so they
 /// start after the members whose cluster is known.
 fn of_one_cluster<'p, 'a>(
     view: &EtcdView<'_>,

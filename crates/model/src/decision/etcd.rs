@@ -1,6 +1,8 @@
 //! Defines the changes that a decision makes to etcd's members.
 
 use super::{Action, EtcdPlaces, Quorum, Restore};
+use crate::ca_keys::CaKey;
+use crate::kube::decision::JoiningNode;
 use crate::status::{Salvaged, UnsafeSetting};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
@@ -12,9 +14,15 @@ pub struct EtcdDecision {
     pub action: Option<Action>,
     /// The voter counts, and whether quorum is present.
     pub quorum: Quorum,
-    /// Whether kubeadm runs etcd. Members then join with their control planes; `joining` and `converge` are empty.
+    /// Whether `stacked_hosts` has any host. It is for the operator's own playbooks.
     #[serde(default)]
     pub stacked: bool,
+    /// The hosts whose etcd is a static pod with kubeadm's manifest, or will be one.
+    #[serde(default)]
+    pub pods: Vec<String>,
+    /// The control planes among `pods`. Their members join with their nodes, and are not in `joining` then.
+    #[serde(default)]
+    pub stacked_hosts: Vec<String>,
     /// The host that sends requests to etcd: a healthy voter or the restored host, regardless of inventory order.
     pub coordinator: Option<String>,
     /// The host with the newest data. A restore backs this data up, and uses it as the source unless given a snapshot.
@@ -59,16 +67,25 @@ pub struct EtcdDecision {
     pub readdress: Vec<ReaddressedMember>,
     /// Hosts to be added, one at a time.
     pub joining: Vec<JoiningMember>,
+    /// The hosts of `joining` that first get a container runtime and a standalone kubelet, which runs etcd's pod.
+    #[serde(default)]
+    pub standalone: Vec<JoiningNode>,
     /// The members that the cluster must have at the end of the run.
     pub promised: Vec<JoiningMember>,
-    /// The reachable members whose `/etc/etcd.env` is updated at the end of the run. Empty for stacked etcd: an update
+    /// The reachable members whose `/etc/etcd.env` is updated at the end of the run. Pods are left out: an update
     /// would restart etcd, which reads the configured member list only when it has no data.
     pub converge: Vec<String>,
     /// The cluster token that an interrupted restore did not write to every member's configuration.
     #[serde(default)]
     pub unwritten_token: Option<String>,
-    /// The host that has the etcd CA's key and signs new certificates.
+    /// The etcd host that has the etcd CA's key and signs new certificates.
     pub ca_host: Option<String>,
+    /// The key that signs them if no etcd host has one.
+    #[serde(default)]
+    pub ca_key: Option<CaKey>,
+    /// The joining hosts that get that CA's key, each with the copy to take.
+    #[serde(default)]
+    pub ca_key_copies: IndexMap<String, CaKey>,
     /// Permanently removed hosts. Their certificates, and no others, are deleted from the remaining hosts.
     pub forget_certificates_of: Vec<String>,
     /// A reachable host from which joining hosts copy etcd's binaries and unit file.
@@ -85,6 +102,11 @@ pub struct EtcdDecision {
 }
 
 impl EtcdDecision {
+    /// Whether the host is a control plane whose etcd is kubeadm's static pod.
+    pub(crate) fn is_stacked(&self, host: &str) -> bool {
+        self.stacked_hosts.iter().any(|it| it == host)
+    }
+
     /// Whether the round only repeats the steps that follow the reset of a k3s or RKE2 server.
     #[doc(hidden)] // internal
     pub fn completes_reset(&self) -> bool {

@@ -1,6 +1,7 @@
 //! Defines the desired state of a cluster, from the inventory and the command line.
 
 use super::repair::HostRepair;
+use crate::ca_keys::CaKey;
 use crate::goal::{Goal, Removal};
 use crate::kube::saved::SavedFiles;
 use crate::status::{ClusterStatus, EtcdConfig};
@@ -33,6 +34,10 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub saved_binaries: Vec<String>,
+    /// The CA keys in the backup that the run has opened.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub saved_keys: Vec<CaKey>,
     /// `rr_fence_confirmed`: the hosts that the operator has confirmed to be powered off.
     pub fenced: Vec<String>,
     /// `rr_restore_from`: the host whose data the operator has chosen to keep.
@@ -258,9 +263,10 @@ pub struct OpenedBackup {
     pub images: Vec<String>,
     /// The path of the etcd snapshot, if the backup has one.
     pub snapshot: Option<String>,
-    /// Whether kubeadm ran etcd. Empty hosts do not show that.
-    #[serde(default)]
-    pub stacked: bool,
+    /// The CA keys among the hosts' files.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub ca_keys: Vec<CaKey>,
     /// The path of the archive with a server's SQLite database, which takes the place of a snapshot.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -278,6 +284,12 @@ pub struct OpenedHost {
     pub address: Option<String>,
     /// The path of the archive with the host's files.
     pub files: String,
+    /// Whether the host had the manifest of an API server.
+    #[serde(default)]
+    pub control_plane: bool,
+    /// Whether its etcd was a static pod with kubeadm's manifest. An empty host does not show that.
+    #[serde(default)]
+    pub has_etcd_pod: bool,
 }
 
 impl Goal {

@@ -1,6 +1,5 @@
 //! Infers the membership from etcd's configuration and the inventory when no member answers.
 
-use super::is_stacked;
 use crate::decision::{WantedCluster, WantedHost};
 use crate::goal::Goal;
 use crate::paths::Deployment;
@@ -63,7 +62,9 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     let is_embedded = |etcd: &EtcdHost| etcd.deployment == Some(Deployment::Embedded);
     let may_be_short =
         members.is_empty() || status.hosts.values().flat_map(|host| &host.etcd).any(is_embedded);
-    if is_stacked(status) || (may_be_short && has_servers) {
+    let is_pod = |etcd: &EtcdHost| etcd.deployment == Some(Deployment::Kubeadm);
+    let has_pods = status.hosts.values().flat_map(|host| &host.etcd).any(is_pod);
+    if has_pods || (may_be_short && has_servers) {
         members.extend(joined_later(wanted, status, &members));
     }
     members

@@ -77,6 +77,11 @@ impl Certificate {
         }
     }
 
+    /// Whether the file is named like a CA's certificate.
+    pub(crate) fn is_ca(&self) -> bool {
+        self.authority.is_some() || self.issuer() == Issuer::Nobody
+    }
+
     /// Whether the certificate has expired or expires within `seconds`. The window is at most 90 % of the lifetime, so
     /// a new certificate is never due. For a kubelet certificate it is at most 10 %: the kubelet renews it earlier.
     pub fn is_due(&self, now: i64, seconds: i64) -> bool {
@@ -125,7 +130,8 @@ impl Certificate {
     }
 }
 
-/// Returns a host's renewable certificates that are due. kubeadm certificates count only on API server hosts.
+/// Returns a host's renewable certificates that are due. Those of kubeadm count only on a host with an API server or
+/// an etcd member.
 pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = &Certificate> {
     renewable(all).filter(move |one| one.is_due(now, seconds))
 }
@@ -142,8 +148,9 @@ pub fn to_renew(
 
 fn renewable(all: &[Certificate]) -> impl Iterator<Item = &Certificate> {
     let serves = all.iter().any(|one| one.path.ends_with("/apiserver.crt"));
+    let is_member = all.iter().any(|one| one.path.ends_with("/etcd/peer.crt"));
     all.iter().filter(move |one| match one.issuer() {
-        Issuer::Kubeadm => serves,
+        Issuer::Kubeadm => serves || (is_member && one.authority() == "etcd-ca"),
         Issuer::Kubelet | Issuer::Etcd | Issuer::Installer => true,
         Issuer::Nobody | Issuer::Other => false,
     })
@@ -156,6 +163,13 @@ pub fn day(seconds: i64) -> String {
 }
 
 impl KubeHost {
+    /// Returns the API server's client certificate for etcd, if the operator has issued it under a name of their own.
+    pub(crate) fn own_etcd_client(&self) -> Option<&Certificate> {
+        let server = self.facts.manifests_of("kube-apiserver").next()?;
+        let path = server.on_host(server.flags.get("etcd-certfile")?)?;
+        self.certificates.iter().find(|it| it.path == path && it.issuer() == Issuer::Other)
+    }
+
     /// Returns the processes that started before their certificates were renewed, and so still use the old ones.
     pub fn outdated(&self, now: i64) -> impl Iterator<Item = &str> {
         let newest = move |files: &[&str]| {

@@ -1,6 +1,7 @@
 //! Defines the Kubernetes part of a decision. Playbooks read [`KubeDecision`] as `cluster.kube`.
 
 use super::status::KubeHost;
+use crate::ca_keys::CaKey;
 use crate::url::same_url;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,9 @@ pub struct KubeDecision {
     pub control_plane: Vec<String>,
     /// The new value of the API servers' `--etcd-servers`; empty to leave it unchanged.
     pub etcd_servers: Vec<String>,
+    /// Whether `kubeadm-config` lists other etcd endpoints than those of the members.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stale_config: bool,
     /// The new value of `--etcd-servers-overrides`, which lists the members of the events etcd.
     #[serde(default)]
     pub etcd_overrides: String,
@@ -32,6 +36,9 @@ pub struct KubeDecision {
     pub gone: Vec<String>,
     /// Hosts that become nodes, control planes first.
     pub joining: Vec<JoiningNode>,
+    /// The keys that sign for joining control planes, by the path of each CA whose key the coordinator lacks.
+    #[serde(default)]
+    pub signers: IndexMap<String, CaKey>,
     /// Nodes that are deleted because their hosts are permanently gone or were reinstalled.
     pub forget: Vec<String>,
     /// Control plane hosts whose pods are restarted, because etcd was restored, their local member was recreated, or
@@ -151,6 +158,9 @@ pub struct JoiningNode {
     /// Whether the host already joined in a run that was then interrupted.
     #[serde(default)]
     pub joined: bool,
+    /// The CA keys that the host's predecessor had, and that its peer lacks.
+    #[serde(default)]
+    pub ca_keys: Vec<CaKey>,
 }
 
 /// Certificates that are renewed.
@@ -160,18 +170,30 @@ pub struct Renewal {
     pub etcd: IndexMap<String, Vec<String>>,
     /// The host whose etcd CA signs the new etcd certificates.
     pub etcd_ca_host: Option<String>,
+    /// The key that signs them if no etcd host has one.
+    #[serde(default)]
+    pub etcd_ca_key: Option<CaKey>,
+    /// Those of `etcd` that get that CA's key, each with the copy to take.
+    #[serde(default)]
+    pub ca_key_copies: IndexMap<String, CaKey>,
     /// Other hosts' copies of the renewed etcd certificates. These copies must be updated too.
     pub copies: Vec<CopiedCertificate>,
     /// Hosts whose Kubernetes certificates are renewed, mapped to their node names.
     pub hosts: IndexMap<String, String>,
     /// The host whose CA signs the kubelets' certificates.
     pub ca_host: Option<String>,
-    /// Paths of certificates issued by openshift-ansible or RKE, by host. They are reissued with the same contents.
+    /// The key that signs them if no host has one.
+    #[serde(default)]
+    pub ca_key: Option<CaKey>,
+    /// Paths of the certificates that no tool on their host can renew, by host. They are reissued with the same contents.
     #[serde(default)]
     pub again: IndexMap<String, Vec<String>>,
     /// The CA certificates that can sign the reissued certificates, keyed by the host that has the CA keys.
     #[serde(default)]
     pub authorities: IndexMap<String, Vec<String>>,
+    /// The keys in the backup that can sign them too.
+    #[serde(default)]
+    pub saved_keys: Vec<CaKey>,
 }
 
 /// The parameters for replacing the Kubernetes CA.

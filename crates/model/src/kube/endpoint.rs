@@ -40,6 +40,13 @@ pub fn control_plane_endpoint(configuration: &str) -> Option<String> {
     endpoint.filter(|it| !it.is_empty()).map(str::to_owned)
 }
 
+/// Returns `etcd.external.endpoints` of kubeadm's `ClusterConfiguration`; empty if kubeadm runs etcd itself.
+pub fn etcd_endpoints(configuration: &str) -> Vec<String> {
+    let urls = document(configuration)
+        .and_then(|mut it| Some(it.pointer_mut("/etcd/external/endpoints")?.take()));
+    urls.and_then(|urls| serde_json::from_value(urls).ok()).unwrap_or_default()
+}
+
 /// Returns the virtual address or DNS name that a kube-vip pod announces; `None` for any other pod.
 pub fn kube_vip_address(pod: &PodManifest) -> Option<String> {
     let document = document(&pod.text).filter(|_| is_pod_of(pod, "kube-vip"))?;

@@ -96,6 +96,9 @@ pub struct NodeFacts {
     pub added_by_hand: Vec<String>,
     /// Whether the ConfigMap `kubeadm-config` was read.
     pub has_kubeadm_config: bool,
+    /// The endpoints of an external etcd in that ConfigMap.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub etcd_endpoints: Vec<String>,
     /// Whether a `kubeadm upgrade` has left its new manifests behind, as it does until it ends.
     pub upgrading: bool,
     /// The last exit of each control plane container that is not running, or has just restarted, by pod.

@@ -1,6 +1,7 @@
 //! Describes the hosts' files in the newest backup, which a diagnosis compares with and a repair restores from.
 
 use super::facts::PodManifest;
+use crate::ca_keys::CaKey;
 use crate::kube::last_ran::{File, Record};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
@@ -20,6 +21,9 @@ pub struct SavedFiles {
     pub programs: Vec<HostArchive>,
     /// The paths of the archives of images by their hosts, on the same condition. A control plane's is the first.
     pub images: IndexMap<String, String>,
+    /// The CA keys among the hosts' files.
+    #[serde(skip)]
+    pub ca_keys: Vec<CaKey>,
 }
 
 /// The files of one host in a backup.
@@ -59,8 +63,8 @@ impl HostArchive {
         })
     }
 
-    /// Whether kubeadm ran etcd on the host.
-    pub fn has_stacked_etcd(&self) -> bool {
+    /// Whether the host's etcd was a static pod with kubeadm's manifest.
+    pub fn has_etcd_pod(&self) -> bool {
         let mut manifests = self.pods().filter(|pod| pod.name == "etcd");
         manifests.any(|etcd| etcd.flags.contains_key("data-dir"))
             || self.record.as_ref().is_some_and(|record| record.pods.contains_key("etcd"))

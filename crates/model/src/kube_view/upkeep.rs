@@ -4,7 +4,7 @@ use super::KubeView;
 use crate::decision::WantedNode;
 use crate::kube::certificates::{FAR_OFF, due};
 use crate::kube::edge::{BrokenEdge, OPERATOR, Stage};
-use crate::kube::status::KubeHost;
+use crate::kube::status::{Certificate, KubeHost};
 use crate::warning::Warning;
 use crate::words::listed;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
@@ -35,6 +35,15 @@ fn of_operator(kube: &KubeHost) -> impl Iterator<Item = &BrokenEdge> {
 impl KubeView<'_> {
     fn kube(&self, wanted: &WantedNode) -> Option<&KubeHost> {
         self.status.hosts.get(&wanted.host)?.kube()
+    }
+
+    /// Returns the host's certificate that is due first.
+    fn ending<'k>(&self, kube: &'k KubeHost) -> Option<&'k Certificate> {
+        let for_etcd =
+            kube.own_etcd_client().filter(|it| it.is_due(self.now, RENEW_BEFORE_SECONDS));
+        due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS)
+            .chain(for_etcd)
+            .min_by_key(|one| one.not_after)
     }
 
     /// Returns the nodes outside the inventory that are not ready.
@@ -68,10 +77,8 @@ impl KubeView<'_> {
             nodes.map(|node| node.host.clone()).collect()
         };
         let differ = hosts(&|kube| !self.lacks(kube).is_empty());
-        let are_due = hosts(&|kube| {
-            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).next().is_some()
-                || kube.outdated(self.now).next().is_some()
-        });
+        let are_due =
+            hosts(&|kube| self.ending(kube).is_some() || kube.outdated(self.now).next().is_some());
         let (odd, far) = self.odd_clocks();
         // No renewal is made while a clock is far off.
         let are_due = if far.is_empty() { are_due } else { Vec::new() };
@@ -138,9 +145,7 @@ impl KubeView<'_> {
             }
         }
         let renew = "`rrecover play recover-certificates`";
-        let ending =
-            due(&kube.certificates, self.now, RENEW_BEFORE_SECONDS).min_by_key(|one| one.not_after);
-        if let Some(one) = ending {
+        if let Some(one) = self.ending(kube) {
             remarks.push(format!("{} {}: {renew}", one.path, one.expiry(self.now)));
         }
         for process in kube.outdated(self.now) {

@@ -160,6 +160,15 @@ impl Layout {
         all.filter(|(key, value)| is_shown(key) && !value.is_empty()).collect()
     }
 
+    /// Returns the settings of the host's member by variable name, whether a unit or a static pod runs it.
+    #[doc(hidden)] // internal
+    pub fn member_settings(&self) -> IndexMap<String, String> {
+        if !self.has_member() {
+            return self.pod_settings();
+        }
+        self.settings.iter().map(|(key, it)| (key.clone(), it.value.clone())).collect()
+    }
+
     /// Returns the path at which the kubelet runs etcd's manifest.
     #[doc(hidden)] // internal
     pub fn manifest(&self, declared: &EtcdPaths) -> String {

@@ -1,4 +1,4 @@
-//! `certificate_renewal`: reissues the certificates that a distribution issued, changing only the validity period.
+//! `certificate_renewal`: reissues certificates, changing only the validity period.
 //!
 //! Key, subject, names and usages are kept, so clients that trust the old certificate trust the new one, and the
 //! distribution needs no changes. Only certificates, never keys, are sent to the hosts that have the CA keys.
@@ -7,12 +7,13 @@
 pub(crate) mod tests;
 
 use super::host_script::{HostScript, run_directory};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, ca_key};
 use async_trait::async_trait;
 use indexmap::IndexMap;
 use rrecover_clients::RELABEL;
 pub(crate) use rrecover_clients::signer::Certificates;
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
+use rrecover_model::ca_keys::CaKey;
 use rrecover_ssh::Input;
 
 pub(super) struct CertificateRenewal;
@@ -20,6 +21,7 @@ pub(super) struct CertificateRenewal;
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("paths"),
     Parameter::required("authorities"),
+    Parameter::optional("saved_keys"),
     Parameter::optional("remote_dir"),
 ];
 
@@ -58,7 +60,7 @@ impl Module for CertificateRenewal {
 }
 
 /// Reissues each certificate from the same CA with the same lifetime. The task's argument `authorities` lists the CA
-/// files on each host that has CA keys.
+/// files on each host that has CA keys, and `saved_keys` the keys in a backup.
 pub(crate) async fn signed(
     context: &Context,
     args: &Args,
@@ -70,15 +72,20 @@ pub(crate) async fn signed(
             name: "authorities".to_owned(),
             reason: "must map each host to a list of files".to_owned(),
         })?;
+    let mut signers = Vec::new();
+    for (host, cas) in &authorities {
+        signers.push(Signer::new(&context.on(host).await?, cas));
+    }
+    for key in ca_key::argument::<Vec<CaKey>>(args, "saved_keys")? {
+        signers.push(Signer::of(context, &key).await?);
+    }
     let own = context.connection.host();
     let mut new = Certificates::new();
     'files: for (path, pem) in old {
         let certificate = Certificate::read(&pem).ok_or_else(|| {
             ModuleError::Failed(format!("{path} on `{own}` contains no readable certificate"))
         })?;
-        for (host, cas) in &authorities {
-            let host = context.on(host).await?;
-            let signer = Signer::new(&host, cas);
+        for signer in &signers {
             if let Some(pem) = signer.reissue(&certificate, certificate.lifetime()).await? {
                 new.insert(path, pem);
                 continue 'files;

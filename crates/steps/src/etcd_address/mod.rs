@@ -4,7 +4,7 @@
 //! before a member is added, a temporary etcd listens on that member's peer address with its certificates. The members
 //! query this listener, and the new host queries their peer URLs. No member or configuration is changed.
 //!
-//! With kubeadm, the host has no etcd until `kubeadm join` adds the member, so openssl listens instead of etcd.
+//! The host of a static pod has no etcd until that pod runs, so openssl listens instead of etcd.
 
 mod blame;
 mod own;
@@ -40,7 +40,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::required("coordinator"),
     Parameter::required("members"),
     Parameter::optional("listen_address"),
-    Parameter::optional("stacked"),
+    etcdctl::STATIC_POD,
     Parameter::optional("remote_dir"),
     etcdctl::ENDPOINT,
     etcdctl::CERT_DIR,
@@ -54,7 +54,7 @@ impl Module for EtcdAddress {
 
     fn preview(&self, args: &Args) -> Vec<String> {
         let url = args.text("peer_url").ok().flatten().unwrap_or_default();
-        if args.boolean("stacked", false).unwrap_or(false) {
+        if args.boolean(etcdctl::STATIC_POD.name, false).unwrap_or(false) {
             return vec![
                 "openssl s_server (temporary, on the peer port)".to_owned(),
                 format!("openssl s_client, to {url} (on each member)"),
@@ -90,8 +90,8 @@ struct Proof<'a> {
     url: String,
     /// The inventory name and peer URL of each existing member.
     hosts: Vec<(String, String)>,
-    /// Whether the new member will be stacked etcd, run by kubeadm.
-    stacked: bool,
+    /// Whether the new member will be a static pod.
+    is_pod: bool,
 }
 
 /// The temporary process that listens on the new member's peer address.
@@ -108,7 +108,7 @@ impl<'a> Proof<'a> {
             args,
             url: args.required_text("peer_url")?,
             hosts: hosts(args)?,
-            stacked: args.boolean("stacked", false)?,
+            is_pod: args.boolean(etcdctl::STATIC_POD.name, false)?,
         })
     }
 
@@ -155,7 +155,7 @@ impl<'a> Proof<'a> {
     /// Names the inventory variable to correct when peers cannot reach the host.
     fn named_by_url(&self) -> String {
         // With kubeadm, the peer URL contains the host's listen address.
-        let own = url::host(&self.url).filter(|_| self.stacked);
+        let own = url::host(&self.url).filter(|_| self.is_pod);
         self.named(match own {
             Some(address) => blame::variable(self.context, &address),
             None => blame::variable_of_url(self.context, &self.url),
@@ -178,10 +178,10 @@ impl<'a> Proof<'a> {
             .set("seconds", &LISTENS.to_string())
             .then(ASK)
             .then(LISTENER);
-        Ok(if self.stacked { script.then(CERTIFICATE).then(STAND_IN) } else { script })
+        Ok(if self.is_pod { script.then(CERTIFICATE).then(STAND_IN) } else { script })
     }
 
-    /// Starts the temporary etcd and returns its member ID. For stacked etcd, starts openssl and returns its token.
+    /// Starts the temporary etcd and returns its member ID. For a pod, starts openssl and returns its token.
     async fn listen(&self, own: &Own) -> Result<Listener, ModuleError> {
         let listen = own.listen.join(",");
         let token = format!("rrecover-{}", self.context.run_id);
@@ -195,7 +195,7 @@ impl<'a> Proof<'a> {
             .output(self.context)
             .await?;
         if output.success() {
-            if self.stacked {
+            if self.is_pod {
                 return Ok(Listener::StandIn(token));
             }
             if let Some(view) = who(&output.stdout_text()) {
@@ -287,7 +287,7 @@ impl<'a> Proof<'a> {
     /// Checks that the new member's host reaches the existing members.
     async fn reaches(&self, members: &[Member]) -> Result<(), ModuleError> {
         let mut urls: Vec<&str> = members.iter().filter_map(first(|it| &it.peer_urls)).collect();
-        if self.stacked {
+        if self.is_pod {
             // kubeadm uses the client URLs to add the new member.
             urls.extend(members.iter().filter_map(first(|it| &it.client_urls)));
         }

@@ -6,6 +6,8 @@ use rrecover_model::layout::Layout;
 pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];
 /// The kinds of certificates on an openshift-ansible host, whose file names do not include the host.
 pub(super) const UNNAMED_KINDS: [&str; 2] = ["server", "peer"];
+/// The client certificate that kubeadm stores with those of a member.
+const HEALTH_CHECK: &str = "healthcheck-client";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Files {
@@ -40,11 +42,12 @@ impl Files {
         configured
     }
 
-    /// Returns the peer and server certificates in etcd's configuration; one file may serve as both.
+    /// Returns the peer and server certificates in etcd's configuration; one file may serve as both. A pod with kubeadm's file names also has
+    /// its client certificate.
     fn configured(layout: &Layout) -> Vec<Self> {
+        let settings = layout.member_settings();
         let files = |(kind, prefix)| {
-            let path =
-                |name: &str| Some(layout.setting(&format!("{prefix}{name}_FILE"))?.to_owned());
+            let path = |name: &str| settings.get(&format!("{prefix}{name}_FILE")).cloned();
             Some(Self {
                 kind,
                 certificate: path("CERT")?,
@@ -56,7 +59,19 @@ impl Files {
         let mut all: Vec<Self> = kinds.into_iter().filter_map(files).collect();
         all.dedup_by(|one, other| one.certificate == other.certificate);
         all.reverse();
+        let client = all.first().filter(|_| !layout.has_member()).and_then(|server| {
+            let stem =
+                format!("{}/{HEALTH_CHECK}", server.certificate.strip_suffix("/server.crt")?);
+            let [certificate, key] = ["crt", "key"].map(|end| format!("{stem}.{end}"));
+            Some(Self { kind: HEALTH_CHECK, certificate, key, ca: server.ca.clone() })
+        });
+        all.extend(client);
         all
+    }
+
+    /// Returns whether the certificate is never a server's, and so needs no addresses.
+    pub(super) fn is_for_client(&self) -> bool {
+        self.kind == HEALTH_CHECK
     }
 
     /// Returns whether the member presents this certificate to its peers.

@@ -6,11 +6,13 @@ use super::model::Model;
 use super::names::{self, alternative_names, covers};
 use crate::args::whole_number;
 use crate::host_script::{HostScript, given, run_directory, text_or};
-use crate::{Args, Context, ModuleError, Outcome, SYNC_DISKS};
+use crate::{Args, Context, ModuleError, Outcome, SYNC_DISKS, ca_key};
 use futures_util::future::{join_all, try_join_all};
+use indexmap::IndexMap;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
 use rrecover_clients::signer::Signer;
 use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_model::ca_keys::CaKey;
 use rrecover_model::layout::{Layout, parent};
 use rrecover_model::script::CA;
 use rrecover_ssh::{Input, quote};
@@ -28,16 +30,18 @@ pub(super) async fn issue(context: &Context, args: &Args) -> Result<Outcome, Mod
     let (own, signer) =
         tokio::try_join!(Host::read(context, args, &kinds), Host::read(&signer, args, &kinds))?;
     let directory = run_directory(context, args)?;
+    let key: Option<CaKey> = ca_key::argument(args, "ca_key")?;
+    let can_sign = ca_host.is_some() || key.is_some();
     let exchange = given(args, "signing_dir")?
-        .filter(|_| ca_host.is_none())
+        .filter(|_| !can_sign)
         .map(|directory| Exchange::new(directory, "etcd's CA"));
-    let issue = Issue { args, own, signer, directory, addresses, exchange };
+    let issue = Issue { args, own, signer, directory, addresses, key, exchange };
     let found = try_join_all(issue.own.files.iter().map(|files| issue.inspect(files))).await?;
     let due: Vec<&Found<'_>> = found.iter().filter(|found| !found.is_valid).collect();
     if due.is_empty() {
         return Ok(Outcome::ok("the certificates are valid"));
     }
-    if ca_host.is_none() && issue.exchange.is_none() {
+    if !can_sign && issue.exchange.is_none() {
         return Err(no_key());
     }
     let other_ca = due.iter().any(|found| found.has_other_ca);
@@ -84,6 +88,8 @@ fn kinds(args: &Args) -> Result<Vec<&'static str>, ModuleError> {
 struct Host<'a> {
     context: &'a Context,
     layout: Layout,
+    /// The settings of its member, by variable name.
+    settings: IndexMap<String, String>,
     files: Vec<Files>,
 }
 
@@ -95,7 +101,11 @@ impl<'a> Host<'a> {
     ) -> Result<Self, ModuleError> {
         let layout = etcdctl::layout(context, args).await?;
         let files = Files::of(&layout, context.connection.host(), kinds);
-        Ok(Self { context, layout, files })
+        Ok(Self { context, settings: layout.member_settings(), layout, files })
+    }
+
+    fn setting(&self, key: &str) -> Option<&str> {
+        self.settings.get(key).map(String::as_str)
     }
 
     fn name(&self) -> &str {
@@ -103,13 +113,13 @@ impl<'a> Host<'a> {
     }
 
     fn names(&self) -> [String; 2] {
-        [self.name(), self.layout.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
+        [self.name(), self.setting("ETCD_NAME").unwrap_or_default()].map(str::to_owned)
     }
 
     /// Returns the peer and client addresses that this host's member advertises.
     fn addresses(&self) -> Vec<String> {
         let keys = ["ETCD_INITIAL_ADVERTISE_PEER_URLS", "ETCD_ADVERTISE_CLIENT_URLS"];
-        let urls = keys.iter().filter_map(|key| self.layout.setting(key));
+        let urls = keys.iter().filter_map(|key| self.setting(key));
         let urls: Vec<String> = urls.flat_map(|urls| urls.split(',')).map(str::to_owned).collect();
         names::hosts_of(&urls).unwrap_or_default()
     }
@@ -133,7 +143,9 @@ struct Issue<'a> {
     signer: Host<'a>,
     directory: String,
     addresses: Vec<String>,
-    /// The exchange directory for an external CA. If set, `signer` only supplies certificates to use as templates.
+    /// The CA's key, if `signer` lacks it and only supplies certificates to use as templates.
+    key: Option<CaKey>,
+    /// The exchange directory for an external CA. If set, `signer` only supplies templates too.
     exchange: Option<Exchange>,
 }
 
@@ -161,7 +173,8 @@ impl Issue<'_> {
             .stdout_text();
         let says = |line: &str| output.lines().any(|one| one == line);
         let old = Model::read(&output);
-        let covered = old.as_ref().is_some_and(|old| covers(&old.names, &self.addresses));
+        let covered = files.is_for_client()
+            || old.as_ref().is_some_and(|old| covers(&old.names, &self.addresses));
         let names: Vec<_> = self.signer.names().into_iter().zip(self.own.names()).collect();
         let peer = || Some(Model::read(peer)?.for_other_host(&names, &self.signer.addresses()));
         let short = self.own.name().split('.').next().unwrap_or_default();
@@ -180,7 +193,7 @@ impl Issue<'_> {
     async fn signed(&self, found: &Found<'_>) -> Result<String, ModuleError> {
         let Host { context, layout, .. } = &self.own;
         let for_peers = found.files.is_for_peers();
-        let allowed = |key: &str| self.signer.layout.setting(key).filter(|_| for_peers);
+        let allowed = |key: &str| self.signer.setting(key).filter(|_| for_peers);
         let mut model = found.model.clone();
         if let Some(names) = allowed("ETCD_PEER_CERT_ALLOWED_CN") {
             model = model.with_common_name_of(names);
@@ -227,7 +240,10 @@ impl Issue<'_> {
              subjectKeyIdentifier = hash\nauthorityKeyIdentifier = keyid, issuer"
         );
         let days = whole_number(self.args, "days")?.unwrap_or(36500);
-        let signer = Signer::new(self.signer.context, std::slice::from_ref(&found.theirs.ca));
+        let signer = match &self.key {
+            Some(key) => Signer::of(self.own.context, key).await?,
+            None => Signer::new(self.signer.context, std::slice::from_ref(&found.theirs.ca)),
+        };
         signer.with_chain(&found.model.chain).sign(request, &extensions, days).await
     }
 

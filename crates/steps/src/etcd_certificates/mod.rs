@@ -16,16 +16,18 @@ mod tests;
 pub(super) use exchange::Exchange;
 
 use super::host_script::{run_directory, text_or};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, ca_key};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl::{BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
 use rrecover_clients::kube_layout::kube_script;
+use rrecover_model::ca_keys::CaKey;
 
 pub(super) struct Pki;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("action").one_of(&["forget", "issue"]),
     Parameter::optional("ca_host"),
+    Parameter::optional("ca_key"),
     Parameter::optional("like"),
     Parameter::optional("signing_dir"),
     Parameter::optional("addresses"),
@@ -56,6 +58,14 @@ impl Module for Pki {
                 .iter()
                 .map(|host| format!("rm {cert_dir}/{{member,admin,node}}-{host}{{,-key}}.pem"))
                 .collect();
+        }
+        if let Ok(Some(key)) = ca_key::argument::<Option<CaKey>>(args, "ca_key") {
+            let (ca, source) = (&key.certificate, ca_key::source(&key));
+            let sign = format!(
+                "openssl x509 -req -CA {ca} -CAkey {} # with the key from {source}",
+                key.key
+            );
+            return vec!["openssl genrsa; openssl req -new".to_owned(), sign];
         }
         let signer =
             args.text("ca_host").ok().flatten().unwrap_or_else(|| "(the CA's host)".to_owned());

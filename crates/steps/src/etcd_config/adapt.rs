@@ -1,5 +1,8 @@
 //! Adapts a peer's etcd configuration to another host.
 
+use crate::host_script::given;
+use crate::{Args, ModuleError};
+use indexmap::IndexMap;
 use rrecover_model::layout::Configuration;
 use rrecover_model::url::bracketed;
 
@@ -14,6 +17,54 @@ pub(super) struct Identity {
     pub(super) listen_address: Option<String>,
 }
 
+impl Identity {
+    /// Reads the task's arguments.
+    pub(super) fn of(args: &Args, hosts: Vec<(String, String)>) -> Result<Self, ModuleError> {
+        let need = |name: &'static str| {
+            given(args, name)?.ok_or_else(|| ModuleError::Argument {
+                name: name.to_owned(),
+                reason: "is needed with `like`".to_owned(),
+            })
+        };
+        Ok(Self {
+            hosts,
+            name: need("name")?,
+            peer_url: need("peer_url")?,
+            client_url: need("client_url")?,
+            listen_address: given(args, "listen_address")?,
+        })
+    }
+
+    /// Returns this member's values for those of a peer's `settings` that belong to one host, by variable name.
+    pub(super) fn values(
+        &self,
+        settings: &IndexMap<String, String>,
+    ) -> Result<Vec<(String, String)>, String> {
+        let listen = match &self.listen_address {
+            Some(address) => bracketed(address),
+            None => split(&self.peer_url)?.1.to_owned(),
+        };
+        let peer_name = settings.get("ETCD_NAME").cloned().unwrap_or_default();
+        let names = [&self.hosts[..], &[(peer_name, self.name.clone())]].concat();
+        let mut values = Vec::new();
+        for (key, value) in settings {
+            if LISTEN.contains(&key.as_str()) {
+                values.push((key.clone(), rebound(value, &listen)?));
+            } else if is_own_certificate(key) {
+                let (directory, name) = value.split_at(value.rfind('/').unwrap_or(0));
+                values.push((key.clone(), format!("{directory}{}", renamed(name, &names))));
+            }
+        }
+        let own = [
+            ("ETCD_NAME", &self.name),
+            ("ETCD_INITIAL_ADVERTISE_PEER_URLS", &self.peer_url),
+            ("ETCD_ADVERTISE_CLIENT_URLS", &self.client_url),
+        ];
+        values.extend(own.map(|(key, value)| (key.to_owned(), value.clone())));
+        Ok(values)
+    }
+}
+
 /// The variables that hold listen URLs. A copied URL gets this host's address, unless it is a loopback or wildcard URL.
 const LISTEN: &[&str] = &[
     "ETCD_LISTEN_CLIENT_HTTP_URLS",
@@ -24,10 +75,6 @@ const LISTEN: &[&str] = &[
 
 /// Rewrites the configuration's names, URLs and certificate paths for `identity`.
 pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(), String> {
-    let listen = match &identity.listen_address {
-        Some(address) => bracketed(address),
-        None => split(&identity.peer_url)?.1.to_owned(),
-    };
     let peer_name = file.get("ETCD_NAME").unwrap_or_default().to_owned();
     if file.in_container() {
         // Kubespray names the container after the member.
@@ -36,19 +83,9 @@ pub(super) fn adapt(file: &mut Configuration, identity: &Identity) -> Result<(),
             commands.map(|it| (format!("{it}{peer_name}"), format!("{it}{}", identity.name)));
         file.rewrite(|text| names.iter().fold(text.to_owned(), |text, it| replaced(&text, it)));
     }
-    let names = [&identity.hosts[..], &[(peer_name, identity.name.clone())]].concat();
-    for key in file.keys() {
-        let Some(value) = file.get(&key) else { continue };
-        if LISTEN.contains(&key.as_str()) {
-            file.set(&key, &rebound(value, &listen)?)?;
-        } else if is_own_certificate(&key) {
-            let (directory, name) = value.split_at(value.rfind('/').unwrap_or(0));
-            file.set(&key, &format!("{directory}{}", renamed(name, &names)))?;
-        }
-    }
-    file.set("ETCD_NAME", &identity.name)?;
-    file.set("ETCD_INITIAL_ADVERTISE_PEER_URLS", &identity.peer_url)?;
-    file.set("ETCD_ADVERTISE_CLIENT_URLS", &identity.client_url)
+    let setting = |key: String| file.get(&key).map(str::to_owned).map(|value| (key, value));
+    let settings = file.keys().into_iter().filter_map(setting).collect();
+    identity.values(&settings)?.iter().try_for_each(|(key, value)| file.set(key, value))
 }
 
 /// Sets the host of the listen URLs to `address`. Without `address`, replaces only the old advertised peer address

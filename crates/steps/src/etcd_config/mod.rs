@@ -1,7 +1,7 @@
 //! `etcd_config`: changes individual values of etcd's configuration, each in the file that sets it.
 //!
-//! Under systemd, values are set in an environment file, a unit, a wrapper script or a configuration file; a joining
-//! host without configuration gets a copy of a peer's. With kubeadm, they are arguments in the manifest. RKE's
+//! Under systemd, values are set in an environment file, a unit, a wrapper script or a configuration file. In a
+//! static pod, they are arguments in the manifest. A joining host without configuration gets a copy of a peer's. RKE's
 //! container is left unchanged: its arguments only matter to a member without data, and RKE recreates such members.
 
 mod adapt;
@@ -17,7 +17,7 @@ use super::host_script::text_or;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 pub(super) use adapt::{renamed, split};
 use async_trait::async_trait;
-use rrecover_clients::etcdctl::{self, ENV_FILE, MANIFEST_DIR};
+use rrecover_clients::etcdctl::{self, ENV_FILE, MANIFEST_DIR, STATIC_POD};
 use rrecover_model::layout::{File, Layout};
 use rrecover_model::paths::{Deployment, env_file};
 use serde_json::Value;
@@ -36,6 +36,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("remote_dir"),
     ENV_FILE,
     MANIFEST_DIR,
+    STATIC_POD,
 ];
 
 /// Variables that make etcd bootstrap or discover another cluster. Every write removes them from the configuration.

@@ -2,11 +2,17 @@
 //!
 //! The manifest must first be moved out of the static pod manifest directory, because an edit there would restart etcd.
 
+use super::adapt::Identity;
 use super::{Change, Kept, NEVER, missing, outcome, write};
-use crate::host_script::{HostScript, absolute};
+use crate::etcd_service::STOPPED;
+use crate::host_script::{HostScript, absolute, given};
 use crate::static_pod::set_arguments;
 use crate::{Args, Context, ModuleError, Outcome};
+use indexmap::IndexMap;
+use rrecover_clients::etcdctl;
+use rrecover_model::kube::adapt::adapted;
 use rrecover_model::layout::File;
+use rrecover_model::url::{host_of, same_url};
 use std::collections::BTreeSet;
 
 /// A script that prints the manifest's state (`in-use` or `stopped`), path and text, if kubeadm runs etcd.
@@ -39,6 +45,24 @@ impl Manifest {
         Ok(Some(Self { path, file: File::new(text.to_vec(), None), in_use: state == b"in-use" }))
     }
 
+    /// Returns the manifest of a joining member: a copy of that of `peer`, unless the host has one. Either is adapted if it
+    /// has another member's address.
+    async fn like(&self, context: &Context, args: &Args, peer: &str) -> Result<File, ModuleError> {
+        let mut file = self.file.clone();
+        if file.text.is_empty() {
+            let host = context.on(peer).await?;
+            let theirs = Self::find(&host, etcdctl::on_host(&host, args).await?).await?;
+            let text = theirs.map(|it| it.file.bytes()).filter(|text| !text.is_empty());
+            let none = || ModuleError::Failed(format!("`{peer}` has no manifest of etcd to copy"));
+            file =
+                File::new(text.ok_or_else(none)?, Some(["600", "root", "root"].map(str::to_owned)));
+        }
+        let identity =
+            Identity::of(args, vec![(peer.to_owned(), context.connection.host().to_owned())])?;
+        file.text = adapt(&file.text, &identity).map_err(unchanged)?;
+        Ok(file)
+    }
+
     /// Writes etcd's settings, given by their environment variable names, into the manifest as arguments.
     pub(super) async fn change(
         &self,
@@ -47,12 +71,16 @@ impl Manifest {
         settings: &[(String, String)],
     ) -> Result<Outcome, ModuleError> {
         let Self { path, file, in_use } = self;
-        if file.text.is_empty() {
-            return missing(context, path);
-        }
+        let mut after = match given(args, "like")? {
+            Some(peer) => self.like(context, args, &peer).await?,
+            None if file.text.is_empty() => return missing(context, path),
+            None => file.clone(),
+        };
+        // The kubelet must not run a new manifest before its member is added.
+        let path = &if file.text.is_empty() { format!("{STOPPED}etcd.yaml") } else { path.clone() };
         // The order of the members means nothing to etcd.
         let members = |list: &str| list.split(',').map(str::to_owned).collect::<BTreeSet<_>>();
-        let listed = rrecover_probe::manifest(path, &file.text)
+        let listed = rrecover_probe::manifest(path, &after.text)
             .flags
             .get("initial-cluster")
             .map(|list| members(list));
@@ -62,10 +90,7 @@ impl Manifest {
             .map(|(key, value)| (argument(key), Some(value.clone())));
         let arguments: Vec<_> =
             desired.chain(NEVER.iter().map(|key| (argument(key), None))).collect();
-        let mut after = file.clone();
-        after.text = set_arguments(&file.text, &arguments).map_err(|error| {
-            ModuleError::Failed(format!("etcd's manifest cannot be changed: {error}"))
-        })?;
+        after.text = set_arguments(&after.text, &arguments).map_err(unchanged)?;
         if after == *file {
             return Ok(outcome(context, &[]));
         }
@@ -80,6 +105,38 @@ impl Manifest {
         }
         Ok(outcome(context, &[Change { path, before: Some(file), after: &after }]))
     }
+}
+
+/// Rewrites a member's manifest for `identity`, unless it has that peer URL already.
+fn adapt(text: &str, identity: &Identity) -> Result<String, String> {
+    let flags = rrecover_probe::manifest("etcd.yaml", text).flags;
+    let url =
+        |flag: &str| flags.get(flag).and_then(|urls| urls.split(',').next()).unwrap_or_default();
+    let (peer_url, client_url) = (url("initial-advertise-peer-urls"), url("advertise-client-urls"));
+    if same_url(peer_url, &identity.peer_url) {
+        return Ok(text.to_owned());
+    }
+    let variable = |flag: &str| format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"));
+    let settings = flags.iter().map(|(flag, value)| (variable(flag), value.clone())).collect();
+    let own =
+        identity.values(&settings)?.into_iter().map(|(key, value)| (argument(&key), Some(value)));
+    // Should the member start without data, it must not form a cluster of its own.
+    let joins = ("initial-cluster-state".to_owned(), Some("existing".to_owned()));
+    let arguments: Vec<_> = own.chain([joins]).collect();
+    // The probes and kubeadm's annotation have the address too.
+    let addresses = [(peer_url, &identity.peer_url), (client_url, &identity.client_url)];
+    let addresses = IndexMap::from(
+        addresses.map(|(old, new)| (host_of(old).to_owned(), host_of(new).to_owned())),
+    );
+    let line = |line: &str| {
+        if line.contains("--initial-cluster") { line.to_owned() } else { adapted(line, &addresses) }
+    };
+    let text: String = text.split_inclusive('\n').map(line).collect();
+    set_arguments(&text, &arguments).map_err(|error| error.to_string())
+}
+
+fn unchanged(reason: impl std::fmt::Display) -> ModuleError {
+    ModuleError::Failed(format!("etcd's manifest cannot be changed: {reason}"))
 }
 
 /// Converts a variable name to an argument name: `ETCD_INITIAL_CLUSTER` becomes `initial-cluster`.

@@ -84,22 +84,11 @@ async fn like(
     if !theirs.is_member() {
         return Err(unchanged(format!("`{peer}` has no etcd configuration to copy")));
     }
-    let need = |name: &'static str| {
-        given(args, name)?.ok_or_else(|| ModuleError::Argument {
-            name: name.to_owned(),
-            reason: "is needed with `like`".to_owned(),
-        })
-    };
-    let identity = Identity {
-        hosts: vec![
-            (peer.to_owned(), context.connection.host().to_owned()),
-            (theirs.facts().hostname.clone(), own.facts().hostname.clone()),
-        ],
-        name: need("name")?,
-        peer_url: need("peer_url")?,
-        client_url: need("client_url")?,
-        listen_address,
-    };
+    let hosts = vec![
+        (peer.to_owned(), context.connection.host().to_owned()),
+        (theirs.facts().hostname.clone(), own.facts().hostname.clone()),
+    ];
+    let identity = Identity::of(args, hosts)?;
     let mut new = own.like(&theirs);
     adapt(&mut new, &identity).map_err(unchanged)?;
     Ok((new, true))

@@ -31,7 +31,7 @@ pub(super) struct EtcdService;
 pub(super) const SERVICE: &str = include_str!("service.sh");
 
 /// Where `service.sh` keeps the manifest while etcd is stopped.
-const STOPPED: &str = "/var/lib/rrecover/stopped/";
+pub(super) const STOPPED: &str = "/var/lib/rrecover/stopped/";
 
 /// Prepares the unit for a start: resets systemd's start rate limit, and reloads the unit if it changed on disk.
 const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
@@ -49,7 +49,7 @@ done 2>/dev/null"#;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("state").one_of(&["restartable", "started", "stopped"]),
-    Parameter::optional("stacked"),
+    etcdctl::STATIC_POD,
     Parameter::optional("grace"),
     Parameter::optional("briefly"),
     RESTART_PODS,
@@ -65,7 +65,7 @@ impl Module for EtcdService {
         if state(args) == "restartable" {
             return vec![format!("remove {FORCE} from etcd's configuration, if it is set")];
         }
-        if !args.boolean("stacked", false).unwrap_or(false) {
+        if !args.boolean(etcdctl::STATIC_POD.name, false).unwrap_or(false) {
             let unit = args.text("unit").ok().flatten();
             return Service("service").preview(&of_unit(args, unit.as_deref().unwrap_or("etcd")));
         }

@@ -11,7 +11,7 @@ mod tests;
 use super::args::whole_number;
 use super::host_script::{HostScript, absolute, given, run_directory};
 use super::kube_csr::Request;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, ca_key};
 use async_trait::async_trait;
 use rrecover_base::units::RENEW_BEFORE_DAYS;
 use rrecover_clients::RELABEL;
@@ -44,6 +44,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("days"),
     Parameter::optional("node"),
     Parameter::optional("ca_host"),
+    Parameter::optional("ca_key"),
     Parameter::optional("kube_config_dir"),
     Parameter::optional("kube_cert_dir"),
     Parameter::optional("kubelet_dir"),
@@ -172,9 +173,20 @@ impl Host<'_> {
         Ok(self.script.clone().set("directory", &directory).then(include_str!("keep.sh")))
     }
 
+    /// Returns the Kubernetes CA: that of `ca_key`, or else the one on `ca_host`.
+    async fn signer(&self) -> Result<Signer<'static>, ModuleError> {
+        if let Some(key) = ca_key::argument(self.args, "ca_key")? {
+            return Signer::of(self.context, &key).await;
+        }
+        let host = self.context.on(&self.args.required_text("ca_host")?).await?;
+        let layout = kube_layout(&host, self.args).await?;
+        let KubeLayout { config_dir: config, kube_cert_dir: certs, .. } = &*layout;
+        Ok(Signer::new(&host, &[format!("{certs}/ca.crt"), format!("{config}/pki/ca.crt")]))
+    }
+
     async fn kubelet(&self) -> Result<(), ModuleError> {
         let node = node_name("node", &self.args.required_text("node")?)?;
-        let signer = self.context.on(&self.args.required_text("ca_host")?).await?;
+        let signer = self.signer().await?;
         let script = self.keep()?.set("node", &node).then(include_str!("request.sh"));
         let request = script.run(self.context, "generating a key", "openssl ecparam").await?;
         let request = request.stdout_text();
@@ -184,11 +196,7 @@ impl Host<'_> {
             let reason = format!("`{host}` requested a certificate that is not for node `{node}`");
             return Err(ModuleError::Failed(reason));
         }
-        let layout = kube_layout(&signer, self.args).await?;
-        let KubeLayout { config_dir: config, kube_cert_dir: certs, .. } = &*layout;
-        let cas = [format!("{certs}/ca.crt"), format!("{config}/pki/ca.crt")];
-        let certificate =
-            Signer::new(&signer, &cas).sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;
+        let certificate = signer.sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
         let input = Input::Bytes(certificate.into());
         let script = script.then(RELABEL).then(SYNC_DISKS).then(include_str!("place.sh"));

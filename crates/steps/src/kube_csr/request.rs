@@ -47,6 +47,23 @@ impl Request {
         }
     }
 
+    /// Returns the line of openssl's configuration with the requested names; empty if there are none. A name with other
+    /// characters than those of a host name is left out.
+    pub(crate) fn names_extension(&self) -> String {
+        let is_plain =
+            |name: &str| name.chars().all(|it| it.is_ascii_alphanumeric() || "*._-".contains(it));
+        let entry = |name: &Name| match name {
+            Name::Dns(name) => is_plain(name).then(|| format!("DNS:{name}")),
+            Name::Address(address) => Some(format!("IP:{address}")),
+        };
+        let entries: Vec<String> = self.names.iter().filter_map(entry).collect();
+        if entries.is_empty() {
+            String::new()
+        } else {
+            format!("subjectAltName = {}", entries.join(","))
+        }
+    }
+
     /// Parses the base64 value of a CertificateSigningRequest's `spec.request`.
     pub(super) fn read(base64: &str) -> Result<Self, String> {
         let pem = STANDARD.decode(base64).map_err(|_| "the request is not base64".to_owned())?;

@@ -1,4 +1,5 @@
-//! Gets the certificates of a new control plane signed by CAs whose keys are outside the cluster.
+//! Gets the certificates of a new control plane signed by CAs whose keys its peer lacks: they are on another host, in a
+//! backup, or outside the cluster.
 //!
 //! The new host may not have kubeadm yet, so the keys are created on its peer. They wait there until the host has joined.
 
@@ -7,11 +8,48 @@ use super::shared::Shared;
 use super::stored::{Stored, for_init};
 use crate::etcd_certificates::Exchange;
 use crate::host_script::{given, remote_directory};
+use crate::kube_csr::Request;
 use crate::peer_copy::{carry, directories, look};
-use crate::{Args, Context, ModuleError, Outcome};
+use crate::{Args, Context, ModuleError, Outcome, ca_key};
+use indexmap::IndexMap;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::signer::Signer;
+use rrecover_model::ca_keys::CaKey;
 use rrecover_model::url::bracketed;
 use rrecover_ssh::{Input, quote};
+
+/// How many days a certificate is valid, as with kubeadm.
+const DAYS: u64 = 365;
+
+/// The keys that sign, by the path of their CA's certificate on the peer.
+type Signers = IndexMap<String, CaKey>;
+
+/// Whether the arguments say who signs for a CA whose key the peer lacks.
+pub(super) fn is_signed_elsewhere(args: &Args) -> Result<bool, ModuleError> {
+    Ok(given(args, "signing_dir")?.is_some()
+        || !ca_key::argument::<Signers>(args, "signers")?.is_empty())
+}
+
+/// Signs kubeadm's request for `file`. A request has names but no usages, so these follow from the file's name.
+async fn sign(
+    api: &Context,
+    key: &CaKey,
+    file: &str,
+    request: &str,
+) -> Result<String, ModuleError> {
+    let usage = match file {
+        "pki/apiserver" => "serverAuth",
+        "pki/etcd/server" | "pki/etcd/peer" => "serverAuth, clientAuth",
+        _ => "clientAuth",
+    };
+    let unreadable = |reason| ModuleError::Failed(format!("cannot sign {file}: {reason}"));
+    let names = Request::of_pem(request.as_bytes()).map_err(unreadable)?.names_extension();
+    let extensions = format!(
+        "basicConstraints = critical, CA:FALSE\nkeyUsage = critical, digitalSignature, keyEncipherment\n\
+         extendedKeyUsage = {usage}\nauthorityKeyIdentifier = keyid\n{names}"
+    );
+    Signer::of(api, key).await?.sign(request, &extensions, DAYS).await
+}
 
 /// The signed files of a new control plane, on its peer.
 pub(super) struct Signed {
@@ -40,7 +78,7 @@ pub(super) async fn supply_peer_certificate(
     context: &Context,
     args: &Args,
 ) -> Result<(), ModuleError> {
-    if context.check || given(args, "signing_dir")?.is_none() || given(args, "node")?.is_none() {
+    if context.check || !is_signed_elsewhere(args)? || given(args, "node")?.is_none() {
         return Ok(());
     }
     let join = Join::read(context, args).await?;
@@ -52,7 +90,7 @@ pub(super) async fn supply_peer_certificate(
 }
 
 impl Signed {
-    /// Returns `None` without the argument `signing_dir`, and for a worker.
+    /// Returns `None` without the arguments `signing_dir` and `signers`, and for a worker.
     ///
     /// # Errors
     /// A certificate is missing or does not fit. All requests are written by then.
@@ -61,9 +99,9 @@ impl Signed {
         (api, args): (&Context, &Args),
         certs: &str,
     ) -> Result<Option<Self>, ModuleError> {
-        let Some(exchange) = given(args, "signing_dir")?.filter(|_| join.control_plane) else {
+        if !join.control_plane || !is_signed_elsewhere(args)? {
             return Ok(None);
-        };
+        }
         let (node, address) = (&join.node, join.address.split(',').next().unwrap_or_default());
         if address.is_empty() {
             return Err(ModuleError::Failed(format!(
@@ -83,13 +121,21 @@ impl Signed {
             .run_with(api, "creating signing requests", "kubeadm certs generate-csr", input)
             .await?;
 
-        let (exchange, mut files, mut unsigned) =
-            (Exchange::new(exchange, "the cluster's CAs"), Vec::new(), None);
+        let exchange = given(args, "signing_dir")?.map(|it| Exchange::new(it, "the cluster's CAs"));
+        let signers: Signers = ca_key::argument(args, "signers")?;
+        let (mut files, mut unsigned) = (Vec::new(), None);
         for part in format!("\n{}", output.stdout_text()).split("\n---- ").skip(1) {
             let (head, request) = part.split_once('\n').unwrap_or_default();
             let (file, ca) = head.split_once(' ').unwrap_or_default();
             let name = format!("{node}-{}", file.trim_start_matches("pki/").replace('/', "-"));
-            match exchange.signed(&name, &format!("{}\n", request.trim_end())).await {
+            let request = format!("{}\n", request.trim_end());
+            let signed = match (signers.get(&format!("{certs}/{ca}")), &exchange) {
+                (Some(key), _) => sign(api, key, file, &request).await,
+                (None, Some(exchange)) => exchange.signed(&name, &request).await,
+                // kubeadm also writes requests for a member, although etcd is external.
+                (None, None) => continue,
+            };
+            match signed {
                 Ok(certificate) => {
                     let script = script
                         .clone()

@@ -57,6 +57,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("like"),
     Parameter::optional("proxy_port"),
     Parameter::optional("signing_dir"),
+    Parameter::optional("signers"),
     Parameter::optional("deadline"),
     Parameter::optional("kube_config_dir"),
     Parameter::optional("manifest_dir"),

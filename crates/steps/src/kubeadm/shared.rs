@@ -1,7 +1,7 @@
 //! Copies the files that control planes share and kubeadm does not create: CAs, keys, etcd's certificates, and files
 //! that the administrator configured.
 
-use crate::host_script::given;
+use super::external_ca::is_signed_elsewhere;
 use crate::peer_copy::{FILES_AT_ONCE, carry, directories, look, look_at_all, read, write};
 use crate::{Args, Context, ModuleError, Outcome};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -36,7 +36,7 @@ impl Shared {
         control_plane: bool,
     ) -> Result<Self, ModuleError> {
         let plane = if control_plane { "yes" } else { "no" };
-        let external = if given(args, "signing_dir")?.is_some() { "yes" } else { "" };
+        let external = if is_signed_elsewhere(args)? { "yes" } else { "" };
         let layout = kube_layout(api, args).await?;
         let script = script_of(&layout)
             .set("external", external)
@@ -127,9 +127,12 @@ pub(super) async fn supply(context: &Context, args: &Args) -> Result<Outcome, Mo
     let api = context.on(&args.required_text("api_host")?).await?;
 
     // On a host that is not a node, existing files belong to another cluster.
-    let is_node = kube_layout(context, args).await?.has_joined;
-    let whole = if is_node { Whole::Any } else { Whole::Same };
-    let shared = Shared::of(&api, args, true).await?;
+    let own = kube_layout(context, args).await?;
+    let whole = if own.has_joined { Whole::Any } else { Whole::Same };
+    let mut shared = Shared::of(&api, args, true).await?;
+    // A node has done without the CA keys that none of its pods reads.
+    let is_needed = |path: &String| !path.ends_with("ca.key") || own.paths_of_pods().contains(path);
+    shared.paths.retain(|path| !own.has_joined || is_needed(path));
     let brought = shared.bring(&api, context, whole).await?;
     if brought.is_empty() {
         return Ok(Outcome::ok("has all shared control plane files"));

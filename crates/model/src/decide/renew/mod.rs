@@ -1,9 +1,10 @@
 //! Plans the renewal of certificates that have expired, expire soon, or are not valid yet.
 
 mod doubts;
+mod reissue;
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::{approve_csrs, grow};
+use super::{approve_csrs, grow, signers};
 use crate::decision::{Action, MemberVerdict, Remedy, WantedNode};
 use crate::distribution::{Conventions, Distribution, Topic};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
@@ -86,6 +87,7 @@ impl<'a> Ending<'_, 'a> {
             Issuer::Etcd => self.view.status.hosts.contains_key(one.owner()),
             // Skip certificates that the operator obtained from a CA outside the cluster.
             Issuer::Installer => self.authorities_of(one).next().is_some(),
+            Issuer::Kubeadm => is_node || self.view.roles.is_member(host),
             _ => is_node,
         })
         .collect()
@@ -106,6 +108,7 @@ impl<'a> Ending<'_, 'a> {
                     return Err(of_installer(one));
                 }
                 renew.again.entry(host.to_owned()).or_default().push(one.path.clone());
+                renew.authorities = self.authorities_with_keys();
             }
             if let Some(kube) = kube {
                 self.of_kubernetes(host, kube, &due, &mut renew)?;
@@ -117,6 +120,7 @@ impl<'a> Ending<'_, 'a> {
             };
             draft.confirm.push(format!("renew on {host}: {path}, which {end}{more}"));
         }
+        self.etcd_clients(&mut renew, draft);
         self.configured(&mut renew, draft);
         self.refused(&mut renew, draft);
         self.unread(&mut renew, draft);
@@ -142,7 +146,8 @@ impl<'a> Ending<'_, 'a> {
     /// Plans to renew the other due certificates in a member's configuration, which may have any name. For one that
     /// rrecover cannot sign it only warns, so that the rest is still renewed.
     fn configured(&self, renew: &mut Renewal, draft: &mut DecisionBuilder) {
-        let has_key = grow::ca_host(self.view, None).is_some();
+        let has_key = grow::ca_host(self.view, None).is_some()
+            || !signers::etcd_keys(self.view, None).is_empty();
         for node in self.view.members().filter(|node| node.is_run(Deployment::Host)) {
             let Some((host, etcd)) = node.host.zip(node.etcd()) else { continue };
             let Some(layout) = etcd.layout.as_ref().filter(|_| self.within_limit(host)) else {
@@ -195,7 +200,7 @@ impl<'a> Ending<'_, 'a> {
     /// Returns the control planes to restart so that they reload their certificates. An API server that etcd rejected
     /// would recover by itself, but may wait long before it retries.
     fn restart(&self, renew: &Renewal) -> Vec<String> {
-        let of_etcd = !renew.etcd.is_empty() || !renew.copies.is_empty();
+        let of_etcd = !renew.etcd.is_empty() || !renew.copies.is_empty() || !renew.again.is_empty();
         let planes = self.hosts().filter(|(host, kube)| {
             let renewed = self
                 .due(host, &kube.certificates)
@@ -245,22 +250,7 @@ impl<'a> Ending<'_, 'a> {
         due: &[&Certificate],
         renew: &mut Renewal,
     ) -> Result<(), RefusalBuilder> {
-        let of = |issuer| due.iter().filter(move |one| one.issuer() == issuer);
-        for one in of(Issuer::Kubeadm) {
-            let mut here = kube.certificates.iter().filter(|it| it.issuer() == Issuer::Nobody);
-            if !here.any(|it| it.authority() == one.authority() && it.has_key) {
-                let reason = format!(
-                    "{host} lacks the key of the CA `{}`, which signs the new certificate",
-                    one.authority()
-                );
-                return Err(RefusalBuilder::new("P18", reason)
-                    .seen([format!("{} {}", one.path, one.expiry(self.kube_view.now()))])
-                    .remedy("copy the CA key from another control plane or a backup")
-                    .remedy(
-                        "or have the certificates signed elsewhere: `kubeadm certs generate-csr`",
-                    ));
-            }
-        }
+        self.of_kubeadm((host, kube), due, renew)?;
         let mut nodes = self.view.wanted.nodes.iter().filter(|node| node.host == host);
         let node = nodes.find(|_| due.iter().any(|one| one.issuer() != Issuer::Etcd));
         renew.hosts.extend(node.map(|node| node_of(node, kube)).transpose()?);
@@ -319,21 +309,34 @@ impl<'a> Ending<'_, 'a> {
         };
         if !renew.hosts.is_empty() {
             let signer = self.hosts().find(|(_, kube)| signs(kube));
-            let lost = || no_key("ca.key").remedy("or replace the CA: `rrecover play replace-ca`");
-            renew.ca_host = Some(signer.ok_or_else(lost)?.0.to_owned());
+            renew.ca_host = signer.map(|(host, _)| host.to_owned());
+            if signer.is_none() {
+                let mut cas = self.hosts().flat_map(|(_, kube)| &kube.certificates);
+                let ca = cas.find(|it| it.issuer() == Issuer::Nobody && it.authority() == "ca");
+                let saved = ca.and_then(|ca| signers::keys_of(self.view, ca).into_iter().next());
+                let lost =
+                    || no_key("ca.key").remedy("or replace the CA: `rrecover play replace-ca`");
+                renew.ca_key = Some(saved.ok_or_else(lost)?);
+            }
         }
         if !renew.etcd.is_empty() {
-            let signer = grow::ca_host(self.view, None);
-            renew.etcd_ca_host = Some(signer.ok_or_else(|| no_key("ca-key.pem"))?);
+            renew.etcd_ca_host = grow::ca_host(self.view, None);
+            let keys = signers::etcd_keys(self.view, renew.etcd_ca_host.as_deref());
+            if renew.etcd_ca_host.is_none() {
+                renew.etcd_ca_key =
+                    Some(keys.first().cloned().ok_or_else(|| no_key("ca-key.pem"))?);
+            }
             self.one_authority()?;
-        }
-        if !renew.again.is_empty() {
-            renew.authorities = self.authorities_with_keys();
+            let members = self.view.roles.members();
+            let (renewed, peers): (Vec<_>, Vec<_>) =
+                members.partition(|host| renew.etcd.contains_key(*host));
+            renew.ca_key_copies = signers::for_members(self.view, &keys, (&renewed, &peers));
         }
         let hosts = renew.hosts.keys().chain(renew.etcd.keys()).chain(renew.again.keys());
         let signers =
             renew.ca_host.iter().chain(&renew.etcd_ca_host).chain(renew.authorities.keys());
-        grow::clocks(self.view, hosts.chain(signers).map(String::as_str))
+        let keys = renew.ca_key.iter().chain(&renew.etcd_ca_key).chain(&renew.saved_keys);
+        grow::clocks(self.view, hosts.chain(signers).map(String::as_str), keys)
     }
 }
 
@@ -356,7 +359,8 @@ fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
 
 fn no_key(file: &str) -> RefusalBuilder {
     RefusalBuilder::new("I-19", format!("no reachable host has the CA key `{file}`"))
-        .remedy("restore the CA key on one host, from a backup or from a powered-off host")
+        .remedy(signers::from_backup())
+        .remedy("or restore the CA key on one host, from a powered-off host")
 }
 
 /// Returns the host and its node name from the inventory. Refuses if the kubelet uses a different node name.

@@ -8,6 +8,7 @@ mod seen;
 mod wanted;
 
 use crate::decision::WantedCluster;
+use crate::kube::layout::{Located, Origin};
 use crate::paths::Deployment;
 use crate::status::{
     Alarm, DataContent, DataDir, EtcdConfig, EtcdHost, HostStatus, Leftover, LeftoverKind, LogSign,
@@ -196,8 +197,12 @@ impl Lab {
         })
     }
 
-    /// kubeadm's own etcd on every host.
-    pub(super) fn stacked(self) -> Self {
+    /// kubeadm's own etcd on every host, beside an API server.
+    pub(super) fn stacked(mut self) -> Self {
+        for etcd in self.hosts.iter_mut().filter_map(|host| host.status.etcd.as_mut()) {
+            let kubernetes = etcd.layout.get_or_insert_default().kubernetes.get_or_insert_default();
+            kubernetes.api_manifest = Located::new("kube-apiserver.yaml", Origin::File, "");
+        }
         self.laid_out(None, Deployment::Kubeadm)
     }
 

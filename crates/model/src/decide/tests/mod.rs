@@ -14,6 +14,7 @@ mod api_endpoint;
 mod at_once;
 mod authority;
 mod embedded;
+mod external;
 mod follow;
 mod health;
 mod hold;

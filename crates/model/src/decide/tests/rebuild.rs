@@ -18,6 +18,8 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         node: Some((*host).to_owned()),
         address: Some("10.0.0.1".to_owned()),
         files: format!("opened/{host}.files.tar"),
+        control_plane: true,
+        has_etcd_pod: false,
     };
     OpenedBackup {
         id: "BACKUP".to_owned(),
@@ -27,7 +29,7 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         programs: vec!["opened/node2.programs.tar".to_owned()],
         images: vec!["opened/node2.images.tar".to_owned()],
         snapshot: Some("backup.db".to_owned()),
-        stacked: false,
+        ca_keys: Vec::new(),
         database: None,
     }
 }
@@ -280,6 +282,15 @@ fn a_server_that_runs_etcd_itself_comes_from_the_backup() {
 }
 
 #[test]
+fn a_node_gets_no_archive_of_a_standalone_kubelet() {
+    let mut case = lost();
+    let backup = case.wanted.backup.as_mut().unwrap();
+    (backup.hosts[2].control_plane, backup.hosts[2].has_etcd_pod) = (false, true);
+    backup.programs.push("opened/node3.programs.tar".to_owned());
+    assert_eq!(case.decided().rebuild[0].programs, ["opened/node2.programs.tar"]);
+}
+
+#[test]
 fn the_backup_says_whether_etcd_on_empty_hosts_is_stacked() {
     for stacked in [false, true] {
         let mut case = lost();
@@ -288,7 +299,8 @@ fn the_backup_says_whether_etcd_on_empty_hosts_is_stacked() {
             .values_mut()
             .flat_map(|host| &mut host.etcd)
             .for_each(|etcd| etcd.deployment = None);
-        case.wanted.backup = Some(OpenedBackup { stacked, ..backup(&PLANES) });
+        let saved = case.wanted.backup.iter_mut().flat_map(|backup| &mut backup.hosts);
+        saved.for_each(|host| host.has_etcd_pod = stacked);
         assert_eq!(case.decided().etcd.stacked, stacked);
     }
 }

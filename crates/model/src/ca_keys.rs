@@ -1,0 +1,81 @@
+//! Finds the private keys of the cluster's CAs: on any host, or in a backup.
+
+use crate::decision::WantedCluster;
+use crate::kube::adapt::other_half;
+use crate::kube::status::Certificate;
+use crate::status::{ClusterStatus, EtcdHost, HostStatus};
+use serde::{Deserialize, Serialize};
+
+/// Where one copy of a CA's private key is. It never holds the key itself.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CaKey {
+    /// The CA's common name.
+    pub name: String,
+    /// What identifies the CA: see [`Certificate::identity`].
+    pub identity: String,
+    /// The host that has the key, or had it when the backup was taken.
+    pub host: String,
+    /// The path of the CA's certificate on that host.
+    pub certificate: String,
+    /// The path of the key on that host.
+    pub key: String,
+    /// The path of that host's archive on this machine, if the key is in a backup.
+    pub archive: Option<String>,
+}
+
+impl CaKey {
+    /// Describes the key that is stored next to `ca` on `host`; `None` if the file is not named like a certificate.
+    pub fn next_to(ca: &Certificate, host: &str) -> Option<Self> {
+        Some(Self::at(other_half(&ca.path)?, ca, host))
+    }
+
+    fn at(key: String, ca: &Certificate, host: &str) -> Self {
+        Self {
+            name: ca.common_name.clone(),
+            identity: ca.identity().to_owned(),
+            host: host.to_owned(),
+            certificate: ca.path.clone(),
+            key,
+            archive: None,
+        }
+    }
+}
+
+impl Certificate {
+    /// Identifies a CA by its public key, or by its name if the probe has not read the key.
+    pub(crate) fn identity(&self) -> &str {
+        self.authority.as_deref().unwrap_or(&self.common_name)
+    }
+}
+
+impl EtcdHost {
+    /// Returns the CA that the member trusts for its peers.
+    pub(crate) fn ca(&self) -> Option<&Certificate> {
+        let mut all = self.certificates.iter().rev();
+        all.clone()
+            .find(|it| it.authority.is_some())
+            .or_else(|| all.next().filter(|_| all.len() > 0))
+    }
+}
+
+/// Returns every known copy of a CA's key: those on hosts, and then those in the backup.
+pub(crate) fn all(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<CaKey> {
+    let on_hosts = status.hosts.iter().flat_map(|(name, host)| on_host(name, host));
+    on_hosts.chain(wanted.saved_keys.iter().cloned()).collect()
+}
+
+fn on_host(name: &str, host: &HostStatus) -> Vec<CaKey> {
+    let of_member =
+        host.etcd.as_ref().filter(|it| it.has_ca_key).and_then(|etcd| {
+            Some(CaKey::at(etcd.layout.as_ref()?.ca_key.clone()?, etcd.ca()?, name))
+        });
+    let certificates = host.kube().into_iter().flat_map(|kube| &kube.certificates);
+    let others = certificates.filter(|it| it.has_key && it.is_ca());
+    // The probe of a member has also checked that the key belongs to the CA.
+    let is_members = |ca: &&Certificate| {
+        host.etcd.as_ref().and_then(EtcdHost::ca).is_some_and(|own| own.path == ca.path)
+    };
+    let others = others.filter(|ca| !is_members(ca)).filter_map(|ca| CaKey::next_to(ca, name));
+    of_member.into_iter().chain(others).collect()
+}
