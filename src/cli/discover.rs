@@ -1,8 +1,10 @@
-//! `rrecover inventory discover`: writes a cluster's inventory from what one of its hosts knows.
+//! `rrecover inventory discover`: writes a cluster's inventory from what its hosts know, starting at one of them.
 
 use super::files;
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
+use rrecover_model::discovered::Discovered;
 use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_options::typed;
 use rrecover_playbook::journal::clean_variables;
@@ -10,14 +12,16 @@ use rrecover_probe::{self as probe, LookError, ProbeHost};
 use rrecover_recovery::Session;
 use rrecover_recovery::opening::Opening;
 use rrecover_recovery::screen::Screen;
+use rrecover_ssh::Pool;
 use serde_json::{Map, Value, json};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 /// The arguments of `rrecover inventory discover`.
 #[derive(Debug, Clone, clap::Args)]
 #[command(mut_arg("inventory", |option| option.hide(true)))]
 pub(super) struct DiscoverArgs {
-    /// A control plane or an etcd host; no other host is contacted
+    /// Any host of the cluster; other hosts are read if it does not know the whole cluster
     #[arg(value_name = "[USER@]HOST")]
     host: String,
     /// Write the inventory to this new file instead of printing it
@@ -43,10 +47,10 @@ pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
         name,
     };
     let (pool, name) = (session.pool()?, &host.name);
-    let found = async {
-        Box::pin(probe::discover(pool.connect(name).await?, pool.run_as(name), &host)).await
+    let mut found = read(&pool, host.clone()).await;
+    if let Ok(found) = &mut found {
+        follow(&session, &pool, &host, found).await;
     }
-    .await;
     pool.close().await;
     let mut found = found.map_err(|error| match error {
         LookError::Transport(error) => Failure {
@@ -58,9 +62,10 @@ pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
     if found.members.is_empty() && !found.nodes.iter().any(|node| node.control_plane) {
         let failure = Failure::new(
             Kind::HostFailed,
-            format!("{name} is neither a control plane nor an etcd host"),
+            format!("{name} is neither a control plane nor an etcd host, and leads to none"),
         );
-        return Err(failure.hint("name another host: a worker, or a host that was reinstalled, does not know the cluster"));
+        let failure = found.gaps.into_iter().fold(failure, Failure::hint);
+        return Err(failure.hint("name a control plane or an etcd host: a host that was reinstalled does not know the cluster"));
     }
     let mut variables = login(&session, &target, name)?;
     variables.extend(found.api_port.map(|port| ("kube_apiserver_port".to_owned(), json!(port))));
@@ -85,6 +90,40 @@ pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
         quote(&path.display().to_string())
     )));
     Ok(String::new())
+}
+
+async fn read(pool: &Pool, host: ProbeHost) -> Result<Discovered, LookError> {
+    let connection = pool.connect(&host.name).await?;
+    Box::pin(probe::discover(connection, pool.run_as(&host.name), &host)).await
+}
+
+/// Reads the hosts that `found` names, in parallel, for as long as one of them may know more.
+async fn follow(session: &Session, pool: &Pool, first: &ProbeHost, found: &mut Discovered) {
+    let visit = async |address: String| {
+        let other = async {
+            let name = pool.add(session.route_to(&address).map_err(|it| it.in_one_line())?);
+            read(pool, ProbeHost { name, ..first.clone() }).await.map_err(|it| it.to_string())
+        };
+        (other.await, address)
+    };
+    let (mut asked, mut pending) = (BTreeSet::new(), FuturesUnordered::new());
+    let mut answered = BTreeMap::new();
+    while found.leads().iter().any(|lead| !answered.contains_key(lead)) {
+        pending.extend(found.leads().into_iter().filter(|it| asked.insert(it.clone())).map(&visit));
+        let Some((other, address)) = pending.next().await else { break };
+        answered.insert(address, other.map(|other| found.merge(other)).err());
+    }
+    for lead in found.leads() {
+        let Some(why) = answered.remove(&lead).flatten() else { continue };
+        let gap = if found.foreign_endpoint().any(|it| it == lead) {
+            format!(
+                "the API endpoint {lead} is on no node; if it is a host with HAProxy, add it to the group `lb`: {why}"
+            )
+        } else {
+            format!("{lead} was not read: {why}")
+        };
+        found.gaps.push(gap);
+    }
 }
 
 impl DiscoverArgs {

@@ -19,7 +19,9 @@ use rrecover_model::distribution::Distribution;
 use rrecover_model::distribution::kubespray::defaults::{
     API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT,
 };
-use rrecover_model::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS};
+use rrecover_model::groups::{
+    BALANCERS, BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS,
+};
 use rrecover_model::paths::Deployment;
 use rrecover_model::url::{bracketed, host_of, is_local, url_at};
 use rrecover_model::warning::{ACKNOWLEDGED, Warning};
@@ -177,7 +179,7 @@ pub fn wanted(
         },
         servers: nodes(&distribution::servers(inventory), &[], &[], lookup)?,
         agents: of_groups(inventory, Distribution::agent_groups()),
-        balancers: inventory.group_hosts("lb"),
+        balancers: inventory.group_hosts(BALANCERS),
         initial_cluster: state?.zip(token?).map(<[String; 2]>::from),
         hosts,
         ..WantedCluster::declared_as(distribution::distribution(inventory))
@@ -283,7 +285,7 @@ pub fn check_deployment(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<()
 pub fn hosts(inventory: &Inventory) -> Vec<String> {
     let etcd = [ETCD, BROKEN_ETCD];
     let groups = etcd.iter().chain(&CONTROL_PLANE).chain(&BROKEN_CONTROL_PLANE).chain(&WORKERS);
-    let hosts = groups.chain(&["lb"]).flat_map(|group| inventory.group_hosts(group));
+    let hosts = groups.chain(&[BALANCERS]).flat_map(|group| inventory.group_hosts(group));
     hosts.collect::<IndexSet<_>>().into_iter().collect()
 }
 

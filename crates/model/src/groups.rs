@@ -10,5 +10,7 @@ pub const WORKERS: [&str; 2] = ["kube_node", "kube-node"];
 pub const BROKEN_CONTROL_PLANE: [&str; 2] = ["broken_kube_control_plane", "broken_kube-master"];
 /// The group of etcd hosts. It has the same name in every Kubespray release.
 pub const ETCD: &str = "etcd";
+/// The group of load balancers in front of the API servers.
+pub const BALANCERS: &str = "lb";
 /// The group of etcd hosts that the operator has marked as broken.
 pub const BROKEN_ETCD: &str = "broken_etcd";

@@ -49,7 +49,7 @@ impl EtcdAccess {
     }
 
     /// etcdctl cannot replace these streams, so a relay does where sshd forbids forwarding.
-    async fn connect(&self, url: &str) -> Result<Client, AccessError> {
+    pub(super) async fn connect(&self, url: &str) -> Result<Client, AccessError> {
         let open = |address: String, port| async move {
             relay::open(&self.connection, &address, port).await
         };

@@ -46,6 +46,11 @@ impl Session {
         Ok(without.iter().fold(pool, |pool, (host, reason)| pool.without_route(host, reason)))
     }
 
+    /// Returns the route to a host that is not in the inventory, with the connection options of the command line.
+    pub fn route_to(&self, address: &str) -> Result<Target, Problem> {
+        self.targets().target(&self.scopes, address)
+    }
+
     /// Fails if the variables or route of any of these hosts cannot be read. No host is contacted.
     pub(super) fn need(&self, hosts: &[String]) -> Result<(), Problems> {
         let needed: BTreeSet<&String> = hosts.iter().collect();

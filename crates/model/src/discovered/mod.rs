@@ -1,8 +1,10 @@
-//! Turns what one host knows about its cluster into an inventory.
+//! Turns what hosts know about their cluster into an inventory.
 //!
-//! The host is not trusted. Only plain names and addresses are taken from it, so it cannot add variables or templates.
+//! A host is not trusted. Only plain names and addresses are taken from it, so it cannot add variables or templates.
 
-use super::groups::{CONTROL_PLANE, ETCD, WORKERS};
+mod leads;
+
+use super::groups::{BALANCERS, CONTROL_PLANE, ETCD, WORKERS};
 use super::kube::status::{KubeHost, NodeView};
 use super::status::{EtcdHost, Member};
 use super::url::{host_of, is_local, url_at};
@@ -11,21 +13,53 @@ use crate::distribution::kubespray::defaults::{ETCD_CLIENT_PORT, ETCD_PEER_PORT}
 use indexmap::IndexMap;
 use std::net::IpAddr;
 
-/// What one host knows about its cluster.
+/// What the hosts that were read know about their cluster.
 #[derive(Debug, Default)]
 pub struct Discovered {
-    /// The addresses and names under which the host itself appears among the nodes and members.
+    /// The addresses and names under which the first host appears among the nodes, members and load balancers.
     pub own: Vec<String>,
-    /// Whether kubeadm runs a member on every control plane.
+    /// Whether a control plane was found to run its member as kubeadm's static pod.
     pub stacked: bool,
     /// The distribution, if its servers run the control plane.
     pub servers: Option<Distribution>,
     pub members: Vec<Member>,
     pub nodes: Vec<NodeView>,
+    /// What is known in full. Otherwise the members and nodes come from a host's configuration.
+    pub known: Known,
+    /// The load balancers on hosts of their own.
+    pub balancers: Vec<Balancer>,
+    /// The addresses at which a worker or a load balancer expects API servers.
+    pub api_servers: Vec<String>,
+    /// The addresses of the API endpoint.
+    pub endpoint: Vec<String>,
+    /// The addresses that keepalived or kube-vip moves between the control planes.
+    pub virtual_addresses: Vec<String>,
     /// The port of the API servers, unless it is the default.
     pub api_port: Option<u16>,
     /// What could not be found, a sentence each.
     pub gaps: Vec<String>,
+}
+
+/// The parts of a cluster for which no further host has to be read.
+#[derive(Debug, Default, Clone, Copy)]
+pub struct Known {
+    /// etcd or its data has listed the members.
+    pub members: bool,
+    /// An API server, etcd or its data has listed the nodes.
+    pub nodes: bool,
+    /// A control plane has shown its configuration.
+    pub control_plane: bool,
+}
+
+/// A host that is no node, and forwards connections to API servers.
+#[derive(Debug)]
+pub struct Balancer {
+    /// Its hostname.
+    pub name: String,
+    /// Its own address, not a virtual one.
+    pub address: String,
+    /// The addresses or names of its backends.
+    pub backends: Vec<String>,
 }
 
 #[derive(Default)]
@@ -36,7 +70,7 @@ struct Host {
 }
 
 impl Discovered {
-    /// Returns the groups and hosts as an INI inventory. `login` is the address at which the host itself was reached.
+    /// Returns the groups and hosts as an INI inventory. `login` is the address at which the first host was reached.
     /// Adds to `gaps` what is left out.
     pub fn inventory(&mut self, login: &str) -> String {
         let mut hosts: IndexMap<String, Host> = IndexMap::new();
@@ -53,6 +87,15 @@ impl Discovered {
         for member in &self.members {
             self.add(member, &mut hosts);
         }
+        for Balancer { name, address, .. } in self.own_balancers() {
+            let known = hosts.iter().find(|(_, host)| host.address == *address).map(|it| it.0);
+            let unused =
+                Some(name).filter(|name| !hosts.contains_key(*name) && *name != "localhost");
+            let host = hosts.entry(known.or(unused).unwrap_or(address).clone()).or_default();
+            host.address.clone_from(address);
+            host.groups.push(BALANCERS);
+        }
+        self.gaps.extend(self.unknown());
         let listed = hosts.len();
         hosts.retain(|name, host| {
             is_plain(name)
@@ -74,7 +117,7 @@ impl Discovered {
             text.push('\n');
         }
         let mut children = Vec::new();
-        for group in [CONTROL_PLANE[0], ETCD, WORKERS[0]] {
+        for group in [CONTROL_PLANE[0], ETCD, WORKERS[0], BALANCERS] {
             let names = hosts.iter().filter(|(_, host)| host.groups.contains(&group));
             let names: Vec<&str> = names.map(|(name, _)| name.as_str()).collect();
             if !names.is_empty() {
@@ -145,7 +188,7 @@ impl Discovered {
 /// Whether a host with kubeadm's etcd certificates is a control plane with its own member. With kubeadm's external etcd,
 /// the members' hosts are not nodes, and the control planes have only the CA.
 pub fn is_stacked(kube: &KubeHost, etcd: &EtcdHost) -> bool {
-    let has_member = etcd.config.is_some() || etcd.has_data();
+    let has_member = kube.manifests.contains_key("etcd") || etcd.has_data();
     match kube.manifests.get("kube-apiserver") {
         Some(server) => has_member || server.etcd_servers.iter().all(|url| is_local(url)),
         None => kube.is_node(),
@@ -166,7 +209,7 @@ fn is_plain_url(text: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn node(name: &str, address: &str, control_plane: bool) -> NodeView {
+    pub(super) fn node(name: &str, address: &str, control_plane: bool) -> NodeView {
         NodeView {
             name: name.into(),
             addresses: vec![address.into()],
@@ -176,7 +219,7 @@ mod tests {
         }
     }
 
-    fn member(name: &str, peer_url: &str) -> Member {
+    pub(super) fn member(name: &str, peer_url: &str) -> Member {
         Member {
             id: 1,
             name: name.into(),
@@ -212,9 +255,11 @@ mod tests {
             EtcdHost { config: Some(crate::status::EtcdConfig::default()), ..EtcdHost::default() };
         let mut plane = kube("a", true);
         plane.manifests["kube-apiserver"].etcd_servers = vec!["https://10.0.0.7:2379".into()];
-        assert!(is_stacked(&plane, &member));
+        plane.manifests.shift_remove("etcd");
         assert!(!is_stacked(&bare(), &member));
-        assert!(!is_stacked(&plane, &EtcdHost::default()));
+        assert!(!is_stacked(&plane, &member));
+        plane.manifests.insert("etcd".into(), plane.manifests["kube-apiserver"].clone());
+        assert!(is_stacked(&plane, &member));
     }
 
     #[test]
