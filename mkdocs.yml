@@ -66,6 +66,7 @@ nav:
       - docs/distributions/README.md
       - docs/distributions/kubespray.md
       - docs/distributions/kubeadm.md
+      - docs/distributions/kubeadm-external.md
       - docs/distributions/k3s.md
       - docs/distributions/k0s.md
       - docs/distributions/rke2.md

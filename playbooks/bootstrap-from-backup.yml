@@ -98,6 +98,7 @@
     rr_phase: Rebuild a control plane
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
     units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
+    image_client: "{{ 'docker' if 'docker.service' in units else 'skopeo' if 'crio.service' in units else 'ctr' }}"
   tasks:
     # A kubelet that found the manifest would start an empty etcd.
     - name: Keep etcd from starting without its data
@@ -163,9 +164,20 @@
     - name: Load the control plane images
       container_images:
         archive: "{{ item }}"
-        client: "{{ 'docker' if 'docker.service' in units else 'skopeo' if 'crio.service' in units else 'ctr' }}"
+        client: "{{ image_client }}"
       loop: "{{ me.images }}"
       timeout: 1800
+
+    # The restore takes etcd's binaries from it.
+    - name: Pull etcd's image if the backup lacks it
+      container_images:
+        from: "{{ inventory_hostname }}"
+        images: ["{{ me.etcd_image }}"]
+        client: "{{ image_client }}"
+      when: me.etcd_image is not none
+      # The host may have the binaries. If it does not, the next round says so.
+      ignore_errors: true
+      timeout: 600
 
     # The kubelet, and the hosts that join, may reach the API only through it.
     - name: Start the endpoint

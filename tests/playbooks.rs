@@ -163,7 +163,7 @@ fn snapshot() -> SnapshotFile {
         revision: 4000,
         total_keys: 900,
         cluster_version: Some("3.5.0".to_owned()),
-        time: None,
+        ..SnapshotFile::default()
     }
 }
 

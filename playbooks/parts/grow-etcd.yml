@@ -38,7 +38,8 @@
 
 - import_playbook: install.yml
   vars:
-    for_etcd: true
+    is_node: false
+    copied_images: []
     rr_phase: Set up etcd members
 
 # New members get all that they need side by side, before etcd's membership changes.

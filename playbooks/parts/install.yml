@@ -1,14 +1,13 @@
-# A node gets the packages of an existing one from its own sources, if they have them. All else is copied. With
-# `for_etcd`, the hosts are those whose kubelet only runs etcd's pod.
+# A node gets the packages of an existing one from its own sources, if they have them. All else is copied. Without
+# `is_node`, the hosts are those whose kubelet only runs etcd's pod. `copied_images` says which images they get.
 - name: Install node components
   hosts: >-
-    {{ (cluster.etcd.standalone if for_etcd is defined else cluster.kube.joining) | rejectattr('joined')
+    {{ (cluster.kube.joining if is_node else cluster.etcd.standalone) | rejectattr('joined')
        | map(attribute='host') | list }}
   gather_facts: false
   become: true
   vars:
     rr_phase: Join the nodes
-    is_node: "{{ for_etcd is not defined }}"
     me: "{{ (cluster.kube.joining if is_node else cluster.etcd.standalone) | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     - name: Install the packages, binaries and configuration of an existing node
@@ -86,5 +85,5 @@
         from: "{{ me.from }}"
         node: "{{ me.from_node if is_node else me.node }}"
         api_host: "{{ cluster.kube.coordinator if is_node else omit }}"
-        images: "{{ node_images | default('needed') if is_node else [] }}"
+        images: "{{ copied_images }}"
       timeout: 1800

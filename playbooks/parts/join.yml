@@ -40,6 +40,9 @@
 # To use your own playbook instead: -e node_bootstrap=PLAYBOOK. It runs on these hosts only, and must leave a
 # kubelet, kubeadm and a running container runtime.
 - import_playbook: install.yml
+  vars:
+    is_node: true
+    copied_images: "{{ node_images | default('needed') }}"
   instead: node_bootstrap
   within: "{{ cluster.kube.joining | rejectattr('joined') | map(attribute='host') | list }}"
 

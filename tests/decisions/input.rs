@@ -130,7 +130,7 @@ pub(crate) fn snapshot() -> SnapshotFile {
         revision: 5,
         total_keys: 900,
         cluster_version: Some("3.6.0".to_owned()),
-        time: None,
+        ..SnapshotFile::default()
     }
 }
 
@@ -146,6 +146,7 @@ pub(crate) fn backup(wanted: &WantedCluster) -> OpenedBackup {
             files: format!("/backup/{}.files.tar", one.host),
             control_plane: node.is_some_and(|node| node.control_plane),
             has_etcd_pod: false,
+            etcd_image: None,
         }
     });
     OpenedBackup {

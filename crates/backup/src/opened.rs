@@ -53,6 +53,10 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
                     files: path,
                     control_plane: archive.pods().any(|pod| pod.name == "kube-apiserver"),
                     has_etcd_pod: archive.has_etcd_pod(),
+                    etcd_image: archive
+                        .pods()
+                        .find(|pod| pod.name == "etcd")
+                        .map(|pod| pod.image.clone()),
                 });
             }
         }

@@ -85,6 +85,9 @@ pub struct SnapshotFile {
     /// The time of the last write to the snapshot's data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<DataTime>,
+    /// The peer URLs of the members that etcd had when the snapshot was taken.
+    #[serde(skip)]
+    pub peer_urls: Vec<String>,
 }
 
 impl SnapshotFile {

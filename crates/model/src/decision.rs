@@ -347,6 +347,9 @@ pub struct Rebuilt {
     /// Whether the host runs a kubelet: as a node, or for etcd's pod.
     #[serde(default)]
     pub kubelet: bool,
+    /// The image of etcd's pod on a host that is no node. Older backups lack it.
+    #[serde(default)]
+    pub etcd_image: Option<String>,
     /// The host's member in the separate etcd cluster for Kubernetes events, which is recreated with only this member.
     #[serde(default)]
     pub events: Option<WantedHost>,

@@ -87,15 +87,16 @@ impl<'a> Roles<'a> {
             .or_else(saved)
     }
 
-    /// Returns how the member on this host runs. etcd's CA certificate alone is no sign of a pod: the clients of an
-    /// external etcd have it too.
+    /// Returns how the member on this host runs. An empty host only repeats what the inventory declares, and etcd's CA
+    /// certificate is no sign of a pod: the clients of an external etcd have it too.
     fn found(self, host: &str) -> Option<Deployment> {
         let Some(etcd) = self.etcd(host) else {
             let kube = self.status.hosts.get(host).and_then(HostStatus::kube)?;
             return kube.manifests.contains_key("etcd").then_some(Deployment::Kubeadm);
         };
         let has_member = etcd.unit != Unit::Absent || etcd.has_data();
-        etcd.deployment.filter(|how| *how != Deployment::Kubeadm || has_member)
+        let is_configured = |how: &Deployment| *how != Deployment::Kubeadm && etcd.config.is_some();
+        etcd.deployment.filter(|how| has_member || is_configured(how))
     }
 
     fn has_api_server(self, host: &str) -> bool {

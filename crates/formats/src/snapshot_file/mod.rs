@@ -158,7 +158,9 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
     let renewed = database.last_renewal().ok().flatten();
     let time =
         DataTime { at: renewed.unwrap_or(metadata.mtime()), from_content: renewed.is_some() };
+    let members = database.member_records().unwrap_or_default().into_iter();
     Ok(SnapshotFile {
+        peer_urls: members.filter(|(_, removed)| !removed).flat_map(|it| it.0.peer_urls).collect(),
         time: Some(time),
         path: name,
         bytes,

@@ -407,6 +407,7 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
         images: if kubelet { own(&backup.images) } else { Vec::new() },
         node: node.is_some(),
         kubelet,
+        etcd_image: old.etcd_image.clone().filter(|_| kubelet && node.is_none()),
         events: events.cloned(),
         addresses: moved.filter(|(old, new)| old != new).into_iter().collect::<IndexMap<_, _>>(),
     }

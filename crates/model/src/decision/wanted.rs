@@ -290,6 +290,9 @@ pub struct OpenedHost {
     /// Whether its etcd was a static pod with kubeadm's manifest. An empty host does not show that.
     #[serde(default)]
     pub has_etcd_pod: bool,
+    /// The image of that pod.
+    #[serde(default)]
+    pub etcd_image: Option<String>,
 }
 
 impl Goal {

@@ -294,6 +294,10 @@ mod tests {
             ..Discovered::default()
         };
         assert_eq!(found.inventory(""), "[all]\nc ansible_host=10.0.0.5\n\n[kube_node]\nc\n");
-        assert!(found.gaps[0].starts_with("4 hosts are left out"), "{:?}", found.gaps);
+        assert!(
+            found.gaps.iter().any(|it| it.starts_with("4 hosts are left out")),
+            "{:?}",
+            found.gaps
+        );
     }
 }

@@ -27,6 +27,16 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
                 list.retain(|(name, _)| is_stored(name));
             }
         }
+        // A pod's list is as old as its member. Those that a snapshot with that member lacks were removed since.
+        if let Some(snapshot) =
+            wanted.snapshot.as_ref().filter(|_| is_pod(etcd) && !etcd.has_data())
+        {
+            let is_saved = |url: &String| snapshot.peer_urls.iter().any(|it| same_url(it, url));
+            let is_listed = |url: &str| wanted.hosts.iter().any(|it| same_url(&it.peer_url, url));
+            if config.peer_urls.iter().any(is_saved) {
+                list.retain(|(_, url)| is_saved(url) || is_listed(url));
+            }
+        }
         list.sort();
         let kept = etcd.has_data() || !etcd.leftovers.is_empty();
         // Configuration restored from a backup lists members whose hosts no longer exist.
@@ -62,12 +72,15 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     let is_embedded = |etcd: &EtcdHost| etcd.deployment == Some(Deployment::Embedded);
     let may_be_short =
         members.is_empty() || status.hosts.values().flat_map(|host| &host.etcd).any(is_embedded);
-    let is_pod = |etcd: &EtcdHost| etcd.deployment == Some(Deployment::Kubeadm);
     let has_pods = status.hosts.values().flat_map(|host| &host.etcd).any(is_pod);
     if has_pods || (may_be_short && has_servers) {
         members.extend(joined_later(wanted, status, &members));
     }
     members
+}
+
+fn is_pod(etcd: &EtcdHost) -> bool {
+    etcd.deployment == Some(Deployment::Kubeadm)
 }
 
 /// Returns the learners' names from the most advanced database. The configuration does not identify learners.

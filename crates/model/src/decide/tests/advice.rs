@@ -73,7 +73,7 @@ pub(super) fn followed(lab: &Lab, way: &Remedy) -> Option<Lab> {
         }
         return Some(lab);
     }
-    if way.what.starts_with("free up disk space") {
+    if way.what.starts_with("free up disk space") || way.command.contains("--identity") {
         return None;
     }
     for command in commands(way) {

@@ -7,7 +7,7 @@ use crate::decision::{Action, Diagnosis, Verdict, WantedNode};
 use crate::kube::status::{Certificate, KubeHost};
 use crate::kube_view::tests::{bare, kube, whole_api};
 use crate::paths::Deployment;
-use crate::status::{HostStatus, Reach};
+use crate::status::{EtcdHost, HostStatus, Reach};
 
 const PLANES: [&str; 2] = ["cp1", "cp2"];
 const KEY: &str = "/etc/kubernetes/pki/etcd/ca.key";
@@ -94,7 +94,7 @@ fn the_backup_signs_for_the_successor_of_the_only_host_with_the_key() {
     let mut case = case(&pods().dead("node1").declared("node1").fresh("node4"));
     case.wanted.saved_keys = vec![saved_key()];
     let decision = case.decided();
-    assert_eq!(decision.action, Action::Replace);
+    assert_eq!(decision.action, Action::Repair);
     assert_eq!((decision.etcd.ca_host, decision.etcd.ca_key), (None, Some(saved_key())));
     assert_eq!(Vec::from_iter(decision.etcd.ca_key_copies), [("node4".to_owned(), saved_key())]);
 }
@@ -127,7 +127,7 @@ fn api_servers_and_kubeadm_config_that_lack_a_member_are_named() {
 #[test]
 fn etcd_on_hosts_that_the_inventory_lacks_is_unknown_and_not_lost() {
     let mut case = case(&pods());
-    let empty = three().reinstalled("node1").status().hosts["node1"].etcd.clone();
+    let empty = Some(EtcdHost { deployment: Some(Deployment::Kubeadm), ..EtcdHost::default() });
     case.status.hosts.retain(|name, _| PLANES.contains(&&**name));
     case.status.hosts.values_mut().for_each(|host| host.etcd.clone_from(&empty));
     case.wanted.hosts.truncate(2);

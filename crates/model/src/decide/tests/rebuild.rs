@@ -20,6 +20,7 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         files: format!("opened/{host}.files.tar"),
         control_plane: true,
         has_etcd_pod: false,
+        etcd_image: None,
     };
     OpenedBackup {
         id: "BACKUP".to_owned(),

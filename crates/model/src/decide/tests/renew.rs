@@ -289,12 +289,14 @@ fn an_authority_that_has_ended_is_not_made_anew() {
 }
 
 #[test]
-fn without_the_authoritys_key_nothing_is_renewed() {
+fn a_certificate_is_renewed_only_while_some_host_has_the_authoritys_key() {
     let mut case = healthy().end("node2", "apiserver.crt");
     for one in &mut case.kube("node2").certificates {
         one.has_key = false;
     }
-    assert_eq!(case.refused().rule, "P18");
+    let renew = case.decided().kube.unwrap().renew;
+    assert_eq!(renew.again["node2"], ["/etc/kubernetes/ssl/apiserver.crt"]);
+    assert_eq!(Vec::from_iter(renew.authorities.keys()), ["node1", "node3"]);
     let mut case = healthy().end("worker1", "client-current.pem");
     for host in PLANES {
         case.kube(host).certificates.iter_mut().for_each(|one| one.has_key = false);

@@ -2,7 +2,7 @@
 //! configuration of a running static pod is never changed.
 
 use super::join::{joining, wanting};
-use super::lab::{Lab, lab, three};
+use super::lab::{Lab, lab, peer, three};
 use super::{cases, decision};
 use crate::decision::Action;
 use crate::goal::Goal;
@@ -28,6 +28,19 @@ fn settings_of_pods_are_left_alone() {
     assert!(etcd.stacked && etcd.converge.is_empty() && etcd.forget_certificates_of.is_empty());
     let etcd = decision(&three().dead("node3").moved("node3")).etcd;
     assert!(!etcd.stacked && etcd.converge.len() == 2 && etcd.forget_certificates_of == ["node3"]);
+}
+
+#[test]
+fn a_member_that_was_removed_before_the_snapshot_does_not_block_its_restore() {
+    let left = lab(1).wiped("node1").snapshot(1000).stacked().etcd("node1", |etcd| {
+        etcd.config.as_mut().unwrap().initial_cluster.push(("etcd9".to_owned(), peer(9)));
+    });
+    let mut case = wanting(Goal::RollBack, &left);
+    assert_eq!(case.refused().rule, "I-02", "nothing says that etcd9 has left");
+    case.wanted.snapshot.as_mut().unwrap().peer_urls = vec![peer(1)];
+    assert_eq!(case.decided().action, Action::Restore);
+    case.wanted.snapshot.as_mut().unwrap().peer_urls = vec![peer(1), peer(9)];
+    assert_eq!(case.refused().rule, "I-02");
 }
 
 #[test]

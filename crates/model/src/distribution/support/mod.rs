@@ -7,23 +7,26 @@
 mod tests;
 
 use super::Distribution;
+use crate::decision::EtcdDecision;
 use crate::goal::Goal;
 
 /// A line for each cell of a goal that has not run on the real distribution: column, operation and warning.
 const CAVEATS: &str = include_str!("caveats.tsv");
 
 impl Distribution {
-    /// The warning for a plan whose goal has not run on this distribution itself; `None` if it has. `stacked` says whether
-    /// kubeadm runs etcd.
-    pub fn caveat(self, stacked: bool, goal: &Goal) -> Option<&'static str> {
-        let cell = format!("{}\t{}\t", self.column(stacked), operation(goal));
+    /// The warning for a plan whose goal has not run on this distribution itself; `None` if it has.
+    pub fn caveat(self, etcd: &EtcdDecision, goal: &Goal) -> Option<&'static str> {
+        let cell = format!("{}\t{}\t", self.column(etcd), operation(goal));
         CAVEATS.lines().find_map(|line| line.strip_prefix(&cell))
     }
 
     /// The name of its column, which is also the name of its page.
-    fn column(self, stacked: bool) -> &'static str {
+    fn column(self, etcd: &EtcdDecision) -> &'static str {
         match self {
-            Self::Kubespray if stacked => "kubeadm",
+            Self::Kubespray if etcd.pods.iter().any(|it| !etcd.is_stacked(it)) => {
+                "kubeadm-external"
+            }
+            Self::Kubespray if !etcd.pods.is_empty() => "kubeadm",
             Self::OpenShift4 => "openshift4",
             _ => self.name(),
         }

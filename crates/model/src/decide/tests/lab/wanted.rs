@@ -53,7 +53,7 @@ impl Lab {
             revision,
             total_keys: 10,
             cluster_version: Some(format!("{}.0", version.short())),
-            time: None,
+            ..SnapshotFile::default()
         });
         self
     }
