@@ -1,4 +1,4 @@
-//! Tests where a stopped etcd pod's binaries come from, with a real containerd and CRI-O's real storage.
+//! Tests where a stopped etcd pod's binaries come from, with a real containerd and Docker, and CRI-O's real storage.
 
 use crate::testing::task;
 use rrecover_model::paths::EtcdPaths;
@@ -90,6 +90,18 @@ fn the_binaries_come_out_of_the_storage_of_cri_o() {
         supply_programs; {VERSIONS}"
     );
     assert_eq!(on_host(place, "3.4.1", &script), OF_IMAGE);
+}
+
+#[test]
+fn the_binaries_come_out_of_an_image_of_docker() {
+    let containerd = with_image(&Registry::start());
+    containerd.sh(&format!("save {IMAGE} >image.tar"));
+    // Docker refuses to remove an image of which a container is left.
+    let script = format!(
+        "runtime=docker; docker load -q -i image.tar >&2
+        supply_programs; docker rmi {IMAGE} >&2; {VERSIONS}"
+    );
+    assert_eq!(on_host(containerd.directory.path(), "3.4.1", &script), OF_IMAGE);
 }
 
 #[test]
