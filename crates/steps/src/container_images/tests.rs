@@ -157,6 +157,24 @@ async fn what_the_peer_has_pulled_is_pulled_by_its_digest_or_else_copied() {
     }
 }
 
+/// Several images are read from the content store, and a single one is exported.
+#[tokio::test]
+async fn images_with_a_compatible_second_platform_are_copied() {
+    let registry = Registry::start();
+    let peer = Containerd::start(&registry);
+    let images = ["registry.test/haproxy:1", "registry.test/pause:1"];
+    for (name, image) in ["haproxy", "pause"].into_iter().zip(images) {
+        registry.push_index(name, "1", &[("base", b"1"), (name, b"2")]);
+        peer.run(image);
+    }
+    registry.clear();
+    for wanted in [&images[..], &images[..1]] {
+        let host = Containerd::start(&registry);
+        let outcome = supply(&peer.script(""), &host.script(""), wanted).await;
+        assert_eq!(outcome.values["images"], json!(wanted), "{outcome:?}");
+    }
+}
+
 #[test]
 fn a_compressed_export_fails_with_the_export() {
     let send = r#"save() { echo layers; [ "$1" = whole ]; }

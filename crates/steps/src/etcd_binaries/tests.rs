@@ -15,7 +15,10 @@ const IMAGE: &str = "registry.test/etcd:3.5.9-0";
 /// Pulls an image like upstream's, with stand-ins for the binaries that print their version.
 fn with_image(registry: &Registry) -> Containerd {
     let file = |name| {
-        (format!("usr/local/bin/{name}"), format!("#!/bin/sh\necho '{name} Version: 3.5.9'\n"))
+        (
+            format!("usr/local/bin/{name}"),
+            format!("#!/bin/sh\necho '{name} Version: 3.5.9' # {}\n", std::process::id()),
+        )
     };
     let files = ["etcd", "etcdctl", "etcdutl"].map(file);
     let files: Vec<_> = files.iter().map(|(path, text)| (&**path, text.as_bytes())).collect();
@@ -95,11 +98,12 @@ fn the_binaries_come_out_of_the_storage_of_cri_o() {
 #[test]
 fn the_binaries_come_out_of_an_image_of_docker() {
     let containerd = with_image(&Registry::start());
-    containerd.sh(&format!("save {IMAGE} >image.tar"));
-    // Docker refuses to remove an image of which a container is left.
+    // Tests that run side by side share Docker, which refuses to remove an image of which a container is left.
+    let own = format!("{IMAGE}-{}", std::process::id());
+    containerd.sh(&format!("ctr_images tag {IMAGE} {own} && save {own} >image.tar"));
     let script = format!(
-        "runtime=docker; docker load -q -i image.tar >&2
-        supply_programs; docker rmi {IMAGE} >&2; {VERSIONS}"
+        "runtime=docker etcd_image={own}; docker load -q -i image.tar >&2
+        supply_programs; docker rmi {own} >&2; {VERSIONS}"
     );
     assert_eq!(on_host(containerd.directory.path(), "3.4.1", &script), OF_IMAGE);
 }
