@@ -98,6 +98,10 @@ fn repair() -> EtcdDecision {
         promised: vec![member(1, false), member(3, false), member(2, false)],
         converge: vec!["node1".to_owned(), "node3".to_owned(), "node2".to_owned()],
         ca_host: Some("node1".to_owned()),
+        ca_key_copies: serde_json::from_value(serde_json::json!({
+            "node2": {"host": "node1", "key": "/etc/ssl/etcd/ssl/ca-key.pem"}
+        }))
+        .unwrap(),
         programs_from: Some("node1".to_owned()),
         places: [place("node2")].into(),
         ..EtcdDecision::default()

@@ -66,10 +66,10 @@ pub(crate) fn all(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<CaKey> 
 }
 
 fn on_host(name: &str, host: &HostStatus) -> Vec<CaKey> {
-    let of_member =
-        host.etcd.as_ref().filter(|it| it.has_ca_key).and_then(|etcd| {
-            Some(CaKey::at(etcd.layout.as_ref()?.ca_key.clone()?, etcd.ca()?, name))
-        });
+    let of_member = host.etcd.as_ref().filter(|it| it.has_ca_key).and_then(|etcd| {
+        let (ca, found) = (etcd.ca()?, etcd.layout.as_ref().and_then(|it| it.ca_key.clone()));
+        Some(CaKey::at(found.or_else(|| other_half(&ca.path))?, ca, name))
+    });
     let certificates = host.kube().into_iter().flat_map(|kube| &kube.certificates);
     let others = certificates.filter(|it| it.has_key && it.is_ca());
     // The probe of a member has also checked that the key belongs to the CA.

@@ -45,7 +45,12 @@ impl Warning {
 
     /// Returns the advice with this code; `None` if the code is among `acknowledged`.
     pub(super) fn raise(self, acknowledged: &[String], advice: &str) -> Option<String> {
-        acknowledged.iter().all(|code| code != self.0).then(|| format!("{advice} [{}]", self.0))
+        acknowledged.iter().all(|code| code != self.0).then(|| format!("{advice} {}", self.label()))
+    }
+
+    /// Returns the text with which its advice ends.
+    pub(super) fn label(self) -> String {
+        format!("[{}]", self.0)
     }
 
     /// Checks the codes that the operator has acknowledged.

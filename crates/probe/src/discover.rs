@@ -16,6 +16,7 @@ use rrecover_model::url::{host_of, is_local};
 use rrecover_ssh::{Command, Connection, RunAs, quote};
 use std::net::IpAddr;
 use std::sync::Arc;
+use tokio::time::timeout;
 
 /// Part of the etcd keys of Node objects.
 const NODES: &str = "/minions/";
@@ -47,28 +48,8 @@ pub async fn discover(
     let api = kube.as_ref().and_then(|kube| kube.api.as_ref()?.as_ref().ok());
     found.nodes = api.and_then(|api| api.nodes.clone()).unwrap_or_default();
     found.known.nodes = !found.nodes.is_empty() || other.is_some();
-    let url = etcd.config.iter().flat_map(|config| &config.client_urls).next();
-    if let Some(url) = url.filter(|_| etcd.running_for.is_some()) {
-        let access = EtcdAccess::new(Arc::clone(&connection), run_as.clone(), &target.paths, &look);
-        found.members = access.member_list(url).await.unwrap_or_default();
-        if !found.known.nodes {
-            let nodes = tokio::time::timeout(limits.host, stored_nodes(&access, url)).await;
-            nodes.ok().flatten().inspect(|nodes| add_nodes(&mut found, nodes));
-        }
-    }
-    // The copy of a database that takes writes may be torn, so it is the last resort.
-    if etcd.has_data() && (found.members.is_empty() || !found.known.nodes) {
-        let path = format!("{}/member/snap/db", etcd.data.path);
-        match read_copy(&*connection, run_as.clone(), &path, |it| {
-            Ok((it.member_records()?, it.values(NODES)?.into_values().collect::<Vec<_>>()))
-        })
-        .await
-        {
-            Ok((members, nodes)) => add_stored(&mut found, members, &nodes),
-            Err(why) => found.gaps.push(why),
-        }
-    }
-    found.known.members = !found.members.is_empty();
+    let access = EtcdAccess::new(Arc::clone(&connection), run_as.clone(), &target.paths, &look);
+    add_from_member(&mut found, &access, etcd).await;
     let server = kube.as_ref().and_then(|it| it.facts.server.as_ref());
     if server.is_none_or(|it| it.datastore == Datastore::Etcd) {
         add_configured(&mut found, etcd, kube.as_ref().filter(|_| server.is_none()));
@@ -134,6 +115,33 @@ fn add_server(found: &mut Discovered, kube: &KubeHost) {
     found.own.push(name);
 }
 
+/// Adds the members, and the nodes if they are unknown, from the host's own member or else from its data.
+async fn add_from_member(found: &mut Discovered, access: &EtcdAccess, etcd: &EtcdHost) {
+    let url = etcd.config.iter().flat_map(|config| &config.client_urls).next();
+    if let Some(url) = url.filter(|_| etcd.running_for.is_some()) {
+        found.members = access.member_list(url).await.unwrap_or_default();
+        if !found.known.nodes
+            && !found.members.is_empty()
+            && let Ok(Some(nodes)) =
+                timeout(ProbeLimits::default().total, stored_nodes(access, url)).await
+        {
+            add_nodes(found, &nodes);
+        }
+    }
+    // The copy of a database that takes writes may be torn, so it is the last resort.
+    if etcd.has_data() && (found.members.is_empty() || !found.known.nodes) {
+        let path = format!("{}/member/snap/db", etcd.data.path);
+        let stored = read_copy(&*access.connection, access.run_as.clone(), &path, |it| {
+            Ok((it.member_records()?, it.values(NODES)?.into_values().collect::<Vec<_>>()))
+        });
+        match stored.await {
+            Ok((members, nodes)) => add_stored(found, members, &nodes),
+            Err(why) => found.gaps.push(why),
+        }
+    }
+    found.known.members = !found.members.is_empty();
+}
+
 /// Reads the Node objects from a member's own store, which needs no quorum; `None` if it has none under the usual prefix.
 async fn stored_nodes(access: &EtcdAccess, url: &str) -> Option<Vec<Vec<u8>>> {
     let client = access.connect(url).await.ok()?;
@@ -142,7 +150,7 @@ async fn stored_nodes(access: &EtcdAccess, url: &str) -> Option<Vec<Vec<u8>>> {
         let page = RangeRequest::page(first, "/registry/minions0".to_owned(), PAGE);
         let page = client.range(RangeRequest { serializable: true, ..page }).await.ok()?;
         first = [&page.kvs.last()?.key[..], &[0]].concat();
-        nodes.extend(page.kvs.into_iter().map(|it| it.value.into()));
+        nodes.extend(page.kvs.into_iter().map(|it| it.value));
         if !page.more {
             return Some(nodes);
         }

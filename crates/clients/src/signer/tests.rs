@@ -1,6 +1,7 @@
 //! Tests the signer with the real scripts and a real openssl.
 
 use super::{Certificate, Signer};
+use rrecover_model::ca_keys::CaKey;
 use rrecover_playbook::modules::Args;
 use rrecover_testing::etcd::context;
 use serde_json::json;
@@ -55,6 +56,25 @@ async fn subject_key_and_extensions_stay_byte_for_byte() {
     std::fs::write(place.join("new.crt"), new).unwrap();
     sh(place, "openssl verify -CAfile ca.crt new.crt");
     assert_alike(&old, &read(&place.join("new.crt")));
+}
+
+#[tokio::test]
+async fn a_key_in_a_backup_signs_and_leaves_no_copy() {
+    let scratch = tempfile::tempdir().unwrap();
+    let place = scratch.path();
+    let save = "issue one /CN=one ''; mkdir pki opened; mv ca.key pki; cp ca.crt pki; tar -cf opened/files.tar pki";
+    sh(place, &format!("{MAKE}{save}"));
+    let key = CaKey {
+        certificate: "/pki/ca.crt".to_owned(),
+        key: "/pki/ca.key".to_owned(),
+        archive: Some(place.join("opened/files.tar").display().to_string()),
+        ..CaKey::default()
+    };
+    let signer = Signer::of(&context("here", place), &key).await.unwrap();
+    let new = signer.reissue(&read(&place.join("one.crt")), 3).await.unwrap().unwrap();
+    drop(signer);
+    std::fs::write(place.join("new.crt"), new).unwrap();
+    sh(place, r#"openssl verify -CAfile ca.crt new.crt; [ "$(ls -A opened)" = files.tar ]"#);
 }
 
 #[tokio::test]

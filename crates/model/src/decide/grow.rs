@@ -3,7 +3,9 @@
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{at_once, in_place, names as identities, signers};
 use crate::ca_keys::CaKey;
-use crate::decision::{EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost};
+use crate::decision::{
+    EtcdDecision, EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost,
+};
 use crate::distribution::Topic;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::decision::JoiningNode;
@@ -94,17 +96,8 @@ pub(super) fn grow(
     }
     draft.etcd.converge = configured(view, &draft.etcd.promised);
     draft.etcd.forget_certificates_of = gone(view, &draft.etcd.promised);
-    let near = draft.etcd.coordinator.clone();
     choose_signer(view, base, draft);
-    draft.etcd.programs_from = programs_from(view, near.as_deref(), &joiners);
-    draft.etcd.image = image_of(view, draft.etcd.programs_from.as_deref());
-    let is_bare = |member: &&JoiningMember| {
-        let node = joiners.iter().find(|node| node.host == Some(&member.host));
-        node.is_some_and(|node| view.has_pod(node) && !has_member(node))
-    };
-    let bare = draft.etcd.joining.iter().filter(is_bare);
-    draft.etcd.standalone =
-        bare.map(|it| standalone(it, draft.etcd.programs_from.clone())).collect();
+    choose_peer(view, &joiners, &mut draft.etcd);
     // Hosts that run etcd in a container already have their certificates.
     if joiners.iter().all(|node| node.is_run(Deployment::Container)) {
         return Ok(());
@@ -114,6 +107,18 @@ pub(super) fn grow(
     let joining = draft.etcd.joining.iter().map(|member| &member.host);
     let issuers = draft.etcd.ca_host.iter().chain(&draft.etcd.coordinator);
     clocks(view, joining.chain(issuers).map(String::as_str), &draft.etcd.ca_key)
+}
+
+/// Chooses the host from which the new members get etcd, and those of them that need its kubelet too.
+fn choose_peer(view: &EtcdView<'_>, joiners: &[&EtcdNode<'_>], etcd: &mut EtcdDecision) {
+    etcd.programs_from = programs_from(view, etcd.coordinator.as_deref(), joiners);
+    etcd.image = image_of(view, etcd.programs_from.as_deref());
+    let is_bare = |member: &&JoiningMember| {
+        let node = joiners.iter().find(|node| node.host == Some(&member.host));
+        node.is_some_and(|node| view.has_pod(node) && !has_member(node))
+    };
+    let bare = etcd.joining.iter().filter(is_bare);
+    etcd.standalone = bare.map(|it| standalone(it, etcd.programs_from.clone())).collect();
 }
 
 /// Chooses where the new members' certificates are signed, and which of them get the CA's key.

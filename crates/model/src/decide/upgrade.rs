@@ -8,6 +8,7 @@ use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::kube::status::NodeView;
 use crate::kube_view::KubeView;
 use crate::version::Version;
+use crate::warning::Warning;
 use crate::words::listed;
 
 const DAY: i64 = 86_400;
@@ -15,6 +16,8 @@ const DAY: i64 = 86_400;
 /// Checks that the cluster is ready for an upgrade, and changes nothing. Refuses with a list of any problems.
 pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let mut ways = advice::ways_out(view);
+    // An upgrade loses no host.
+    ways.retain(|way| !way.what.ends_with(&Warning::SINGLE_CA_KEY.label()));
     ways.extend(learners(view));
     ways.extend(drift::versions(view).filter(|way| !ways.contains(way)));
     let kubernetes = judge(view.wanted, view.status).map(|judged| judged.next);

@@ -27,16 +27,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
                 list.retain(|(name, _)| is_stored(name));
             }
         }
-        // A pod's list is as old as its member. Those that a snapshot with that member lacks were removed since.
-        if let Some(snapshot) =
-            wanted.snapshot.as_ref().filter(|_| is_pod(etcd) && !etcd.has_data())
-        {
-            let is_saved = |url: &String| snapshot.peer_urls.iter().any(|it| same_url(it, url));
-            let is_listed = |url: &str| wanted.hosts.iter().any(|it| same_url(&it.peer_url, url));
-            if config.peer_urls.iter().any(is_saved) {
-                list.retain(|(_, url)| is_saved(url) || is_listed(url));
-            }
-        }
+        list.retain(|(_, url)| !has_left(wanted, etcd, url));
         list.sort();
         let kept = etcd.has_data() || !etcd.leftovers.is_empty();
         // Configuration restored from a backup lists members whose hosts no longer exist.
@@ -77,6 +68,18 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         members.extend(joined_later(wanted, status, &members));
     }
     members
+}
+
+/// Whether the snapshot shows that a member in the manifest of a pod without data was removed. That list is as old as the
+/// pod's own member, so a snapshot with that member is newer.
+fn has_left(wanted: &WantedCluster, etcd: &EtcdHost, peer_url: &str) -> bool {
+    let saved = wanted.snapshot.iter().flat_map(|it| &it.peer_urls);
+    let is_saved = |url: &str| saved.clone().any(|it| same_url(it, url));
+    is_pod(etcd)
+        && !etcd.has_data()
+        && etcd.config.iter().flat_map(|it| &it.peer_urls).any(|own| is_saved(own))
+        && !is_saved(peer_url)
+        && wanted.hosts.iter().all(|it| !same_url(&it.peer_url, peer_url))
 }
 
 fn is_pod(etcd: &EtcdHost) -> bool {

@@ -143,3 +143,47 @@ fn unchanged(reason: impl std::fmt::Display) -> ModuleError {
 fn argument(key: &str) -> String {
     key.trim_start_matches("ETCD_").to_ascii_lowercase().replace('_', "-")
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MANIFEST: &str = "metadata:
+  name: etcd
+  annotations:
+    kubeadm.kubernetes.io/etcd.advertise-client-urls: https://10.0.0.4:2379
+spec:
+  containers:
+  - command:
+    - etcd
+    - --name=etcd1
+    - --advertise-client-urls=https://10.0.0.4:2379
+    - --initial-advertise-peer-urls=https://10.0.0.4:2380
+    - --initial-cluster=etcd1=https://10.0.0.4:2380,etcd2=https://10.0.0.42:2380
+    - --initial-cluster-state=new
+    - --listen-client-urls=https://127.0.0.1:2379,https://10.0.0.4:2379
+    - --listen-peer-urls=https://10.0.0.4:2380
+    image: etcd:3.6
+";
+
+    fn identity(name: &str, address: &str) -> Identity {
+        let args = serde_json::json!({
+            "name": name,
+            "peer_url": format!("https://{address}:2380"),
+            "client_url": format!("https://{address}:2379"),
+        });
+        Identity::of(&Args(args.as_object().unwrap().clone()), Vec::new()).unwrap()
+    }
+
+    #[test]
+    fn a_peers_manifest_gets_the_new_members_identity_and_cannot_found_a_cluster() {
+        let text = adapt(MANIFEST, &identity("etcd3", "10.0.0.7")).unwrap();
+        let flags = rrecover_probe::manifest("etcd.yaml", &text).flags;
+        assert_eq!(flags["name"], "etcd3");
+        assert_eq!(flags["initial-cluster-state"], "existing");
+        assert_eq!(flags["listen-client-urls"], "https://127.0.0.1:2379,https://10.0.0.7:2379");
+        let old: Vec<&str> = text.lines().filter(|line| line.contains("10.0.0.4:")).collect();
+        assert!(old.iter().all(|line| line.contains("--initial-cluster=")), "{old:?}");
+        assert_eq!(adapt(MANIFEST, &identity("etcd1", "10.0.0.4")).unwrap(), MANIFEST);
+    }
+}

@@ -181,7 +181,7 @@ fn all_is_well_only_where_one_may_fail() {
         let answer = PeerAnswer::NotChecked { reason: "no answer".to_owned() };
         etcd.peer_answers.insert(peer(1), answer);
     };
-    for (name, lab, says) in [
+    for (name, lab, says) in vec![
         ("whole", three(), WELL),
         ("not all checked", three().etcd("node2", untried), "nothing (some checks did not run)"),
         ("alone, as it shall be", lab(1), WELL),

@@ -4,6 +4,7 @@ use super::lab::{Lab, three};
 use super::remove::Case;
 use crate::ca_keys::CaKey;
 use crate::decision::{Action, Diagnosis, Verdict, WantedNode};
+use crate::goal::Goal;
 use crate::kube::status::{Certificate, KubeHost};
 use crate::kube_view::tests::{bare, kube, whole_api};
 use crate::paths::Deployment;
@@ -39,7 +40,7 @@ fn pods() -> Lab {
 fn case(lab: &Lab) -> Case {
     let (mut wanted, mut status) = (lab.wanted(), lab.status());
     for host in status.hosts.values_mut().filter(|host| host.reach == Reach::Reached) {
-        let has_data = host.etcd.as_ref().is_some_and(|etcd| etcd.has_data());
+        let has_data = host.etcd.as_ref().is_some_and(EtcdHost::has_data);
         let mut own = if has_data { KubeHost { node: None, ..kube("", false) } } else { bare() };
         own.proxy_upstreams = None;
         host.kube = Some(Ok(own));
@@ -109,6 +110,9 @@ fn without_any_key_the_advice_is_the_backup() {
 #[test]
 fn a_key_on_one_expendable_host_is_a_warning() {
     assert!(advice(&case(&pods())).contains(&format!("only node1 has {KEY}")));
+    let mut upgrade = case(&pods());
+    upgrade.wanted.goal = Goal::CheckUpgrade;
+    assert_eq!(upgrade.decided().action, Action::Nothing);
     let copied = pods().etcd("node2", |etcd| etcd.has_ca_key = true);
     assert!(!advice(&case(&copied)).contains(KEY));
     assert!(!advice(&case(&pods().dead("node2"))).contains(KEY), "node2 may have a copy");

@@ -296,7 +296,7 @@ fn a_certificate_is_renewed_only_while_some_host_has_the_authoritys_key() {
     }
     let renew = case.decided().kube.unwrap().renew;
     assert_eq!(renew.again["node2"], ["/etc/kubernetes/ssl/apiserver.crt"]);
-    assert_eq!(Vec::from_iter(renew.authorities.keys()), ["node1", "node3"]);
+    assert_eq!(renew.authorities.keys().collect::<Vec<_>>(), ["node1", "node3"]);
     let mut case = healthy().end("worker1", "client-current.pem");
     for host in PLANES {
         case.kube(host).certificates.iter_mut().for_each(|one| one.has_key = false);
