@@ -63,10 +63,7 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
         Some(Value::Array(paths)) => paths.iter().filter_map(Value::as_str).collect(),
         _ => Vec::from_iter(text(name)),
     };
-    let keys = |name: &str| -> Vec<&str> {
-        let map = args.get(name).and_then(Value::as_object);
-        map.into_iter().flat_map(Map::keys).map(String::as_str).collect()
-    };
+    let keys = |name: &str| keys_of(args, name);
     let own = match module {
         "etcd_binaries" => vec![Binary("tar"), RunDirectory],
         "etcd_config" => vec![Configuration, RunDirectory],
@@ -118,6 +115,12 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
         }
     }
     needs
+}
+
+/// Returns the keys of an argument that is a map.
+fn keys_of<'a>(args: &'a Map<String, Value>, name: &str) -> Vec<&'a str> {
+    let map = args.get(name).and_then(Value::as_object);
+    map.into_iter().flat_map(Map::keys).map(String::as_str).collect()
 }
 
 /// Returns the need of a step that adds or deletes a node, on the host that runs kubectl for it.

@@ -117,7 +117,7 @@ impl Registry {
             "schemaVersion": 2,
             "mediaType": format!("{TYPE}.manifest.v1+json"),
             "config": blob("config.v1+json", &config),
-            "layers": Vec::from_iter(layers.iter().map(|it| blob("layer.v1.tar", it))),
+            "layers": layers.iter().map(|it| blob("layer.v1.tar", it)).collect::<Vec<_>>(),
         });
         let manifest = manifest.to_string().into_bytes();
         let pushed = Pushed { manifest: digest(&manifest), layer: digests[0].clone() };

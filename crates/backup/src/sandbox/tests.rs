@@ -40,10 +40,11 @@ async fn opens(version: &str, authentication: bool, borrows: bool) {
     etcdctl(&save);
     std::fs::create_dir(&bin).unwrap();
     for binary in std::fs::read_dir(&cluster.bin).unwrap().map(Result::unwrap) {
-        match borrows {
+        if borrows {
             // These hide the binaries of this machine.
-            true => write_script(bin.join(binary.file_name()), "#!/bin/sh\nexit 1\n"),
-            false => symlink(binary.path(), bin.join(binary.file_name())).unwrap(),
+            write_script(bin.join(binary.file_name()), "#!/bin/sh\nexit 1\n");
+        } else {
+            symlink(binary.path(), bin.join(binary.file_name())).unwrap();
         }
     }
     for (name, script) in
