@@ -59,10 +59,6 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
     use Need::{Binary, CertificateDirectory, Configuration, MovableData, RunDirectory};
     let text = |name: &str| args.get(name).and_then(Value::as_str);
     let is = |name: &str| args.get(name) == Some(&Value::Bool(true));
-    let list = |name: &str| match args.get(name) {
-        Some(Value::Array(paths)) => paths.iter().filter_map(Value::as_str).collect(),
-        _ => Vec::from_iter(text(name)),
-    };
     let keys = |name: &str| keys_of(args, name);
     let own = match module {
         "etcd_binaries" => vec![Binary("tar"), RunDirectory],
@@ -76,7 +72,8 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
             vec![Binary("openssl"), RunDirectory, renewal]
         }
         "certificate_renewal" => {
-            let files = list("paths").into_iter().map(|path| Need::Replaceable(path.to_owned()));
+            let files =
+                list_of(args, "paths").into_iter().map(|path| Need::Replaceable(path.to_owned()));
             files.chain([Binary("awk"), RunDirectory]).collect()
         }
         "cross_sign" => {
@@ -107,14 +104,39 @@ pub fn needs(module: &str, args: &Map<String, Value>) -> Vec<(Option<String>, Ne
     needs.extend(administrator(module, args));
     let signers = keys("authorities").into_iter().chain(text("ca_host"));
     needs.extend(signers.map(|host| (Some(host.to_owned()), Binary("openssl"))));
-    if let ("peer_copy", Some(from), None) = (module, text("from"), text("src")) {
-        let is_optional = |path: &&str| is("optional") || list("optional").contains(path);
-        for path in list("path").into_iter().filter(|path| !is_optional(path)) {
-            needs.push((Some(from.to_owned()), Need::File(path.to_owned())));
-            needs.push((None, Need::Creatable(path.to_owned())));
-        }
+    for (from, path) in copied(module, args) {
+        needs.extend(from.map(|from| (Some(from.to_owned()), Need::File(path.to_owned()))));
+        needs.push((None, Need::Creatable(path.to_owned())));
     }
     needs
+}
+
+/// Returns the paths of the files that a task must copy, each after its host unless it is in a backup.
+fn copied<'a>(module: &str, args: &'a Map<String, Value>) -> Vec<(Option<&'a str>, &'a str)> {
+    let is_given = |name: &str| args.get(name).is_some_and(Value::is_string);
+    match (module, args.get("from")) {
+        ("ca_key", Some(from)) => {
+            let host = from["host"].as_str().filter(|_| from["archive"].is_null());
+            Vec::from_iter(from["key"].as_str().map(|path| (host, path)))
+        }
+        ("peer_copy", Some(Value::String(from))) if !is_given("src") => {
+            let is_optional = |path: &&str| {
+                args.get("optional") == Some(&Value::Bool(true))
+                    || list_of(args, "optional").contains(path)
+            };
+            let paths = list_of(args, "path").into_iter().filter(|path| !is_optional(path));
+            paths.map(|path| (Some(from.as_str()), path)).collect()
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// Returns the strings of an argument that is a list, or a single one.
+fn list_of<'a>(args: &'a Map<String, Value>, name: &str) -> Vec<&'a str> {
+    match args.get(name) {
+        Some(Value::Array(items)) => items.iter().filter_map(Value::as_str).collect(),
+        other => Vec::from_iter(other.and_then(Value::as_str)),
+    }
 }
 
 /// Returns the keys of an argument that is a map.
