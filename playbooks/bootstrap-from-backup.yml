@@ -81,6 +81,7 @@
       restore_files:
         src: "{{ me.files }}"
         addresses: "{{ me.addresses }}"
+        ca_keys: "{{ me.ca_keys or omit }}"
         except: [/etc/resolv.conf]
       register: configuration
       destructive: true

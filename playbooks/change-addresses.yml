@@ -81,6 +81,7 @@
     - name: Test the change of its files
       host_addresses:
         addresses: "{{ cluster.kube.moved.addresses }}"
+        ca_keys: "{{ cluster.kube.moved.ca_keys or omit }}"
       check_mode: true
       changed_when: false
 
@@ -118,6 +119,7 @@
     - name: Change its files and certificates
       host_addresses:
         addresses: "{{ cluster.kube.moved.addresses }}"
+        ca_keys: "{{ cluster.kube.moved.ca_keys or omit }}"
       register: rewritten
 
     # In one network with the old address, the new one is the second choice. Connections from the old one would hang when
@@ -209,6 +211,7 @@
     - name: Change its files
       host_addresses:
         addresses: "{{ cluster.kube.moved.addresses }}"
+        ca_keys: "{{ cluster.kube.moved.ca_keys or omit }}"
       register: rewritten
 
     - name: Let it connect from its new address
@@ -286,6 +289,7 @@
     - name: Change its certificates
       host_addresses:
         addresses: "{{ cluster.kube.moved.addresses }}"
+        ca_keys: "{{ cluster.kube.moved.ca_keys or omit }}"
       when: not still
 
     - name: Remove the marks

@@ -5,6 +5,7 @@ use crate::kube::adapt::other_half;
 use crate::kube::status::Certificate;
 use crate::status::{ClusterStatus, EtcdHost, HostStatus};
 use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
 
 /// Where one copy of a CA's private key is. It never holds the key itself.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +64,13 @@ impl EtcdHost {
 pub(crate) fn all(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<CaKey> {
     let on_hosts = status.hosts.iter().flat_map(|(name, host)| on_host(name, host));
     on_hosts.chain(wanted.saved_keys.iter().cloned()).collect()
+}
+
+/// Returns the first key of each CA.
+pub(crate) fn one_of_each(mut keys: Vec<CaKey>) -> Vec<CaKey> {
+    let mut seen = HashSet::new();
+    keys.retain(|key| seen.insert(key.identity.clone()));
+    keys
 }
 
 fn on_host(name: &str, host: &HostStatus) -> Vec<CaKey> {

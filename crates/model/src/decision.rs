@@ -355,6 +355,9 @@ pub struct Rebuilt {
     pub events: Option<WantedHost>,
     /// Maps the host's old address to its new one, if they differ.
     pub addresses: IndexMap<String, String>,
+    /// One key of each CA in the backup, with which its certificates get that address.
+    #[serde(default)]
+    pub ca_keys: Vec<crate::ca_keys::CaKey>,
 }
 
 /// The result of probing the cluster again to check that a run reached its goal.

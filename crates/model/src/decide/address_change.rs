@@ -2,6 +2,7 @@
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{endpoints, names, peer_urls};
+use crate::ca_keys;
 use crate::decision::{Action, JoiningMember};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::kube::decision::{ApiServer, KubeDecision, Moved};
@@ -47,7 +48,8 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         ));
     }
     let one_by_one = one_by_one(view, &hosts);
-    let moved = Moved { addresses, hosts, one_by_one, left, ..Moved::default() };
+    let ca_keys = ca_keys::one_of_each(ca_keys::all(view.wanted, view.status));
+    let moved = Moved { addresses, hosts, one_by_one, left, ca_keys, ..Moved::default() };
     draft.kube = Some(kubernetes(view, moved, &draft.etcd.promised));
     endpoints::unseen_balancers(view, &mut draft);
     Ok(draft)

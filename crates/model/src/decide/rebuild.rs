@@ -409,6 +409,7 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
         kubelet,
         etcd_image: old.etcd_image.clone().filter(|_| kubelet && node.is_none()),
         events: events.cloned(),
+        ca_keys: crate::ca_keys::one_of_each(backup.ca_keys.clone()),
         addresses: moved.filter(|(old, new)| old != new).into_iter().collect::<IndexMap<_, _>>(),
     }
 }

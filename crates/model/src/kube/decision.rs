@@ -129,6 +129,9 @@ pub struct Moved {
     pub left: Vec<String>,
     /// Hosts that first revert to their old addresses, because the etcd members cannot reach each other otherwise.
     pub stranded: Vec<String>,
+    /// One key of each CA, for the hosts that lack it.
+    #[serde(default)]
+    pub ca_keys: Vec<CaKey>,
 }
 
 /// A host that becomes a node.

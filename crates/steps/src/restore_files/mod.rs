@@ -28,6 +28,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("only"),
     Parameter::optional("except"),
     Parameter::optional("addresses"),
+    Parameter::optional("ca_keys"),
     Parameter::optional("remote_dir"),
 ];
 

@@ -11,6 +11,7 @@ pub(crate) struct HostAddresses;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("addresses"),
+    Parameter::optional("ca_keys"),
     Parameter::optional("kube_config_dir"),
     etcdctl::CERT_DIR,
     Parameter::optional("remote_dir"),

@@ -1,8 +1,9 @@
 //! Replaces old addresses in unpacked files before they are installed: edits text files and reissues certificates.
 
 use crate::host_script::HostScript;
-use crate::{Args, Context, ModuleError};
+use crate::{Args, Context, ModuleError, ca_key};
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
+use rrecover_model::ca_keys::CaKey;
 use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
 use rrecover_model::layout::parent;
 use rrecover_ssh::{Input, quote};
@@ -22,11 +23,15 @@ pub(super) enum Origin {
     Host,
 }
 
-/// The changed addresses, as pairs of old and new.
-pub(super) struct Moves(Vec<(String, String)>);
+pub(super) struct Moves {
+    /// The changed addresses, as pairs of old and new.
+    addresses: Vec<(String, String)>,
+    /// The keys that sign a certificate whose CA has none among the files.
+    ca_keys: Vec<CaKey>,
+}
 
 impl Moves {
-    /// Parses the task's argument `addresses`. Returns `None` if it is missing or empty.
+    /// Parses the task's arguments `addresses` and `ca_keys`. Returns `None` if there are no addresses.
     pub(super) fn of(args: &Args) -> Result<Option<Self>, ModuleError> {
         let Some(Value::Object(addresses)) = args.0.get("addresses") else { return Ok(None) };
         let is_word = |text: &str| !text.is_empty() && !text.contains(char::is_whitespace);
@@ -37,21 +42,23 @@ impl Moves {
                 reason: format!("must map old addresses to new ones, not `{old}` to {new}"),
             }),
         };
-        let moves: Vec<_> = addresses.iter().map(pair).collect::<Result<_, _>>()?;
-        Ok((!moves.is_empty()).then_some(Self(moves)))
+        let addresses: Vec<_> = addresses.iter().map(pair).collect::<Result<_, _>>()?;
+        let ca_keys = ca_key::argument(args, "ca_keys")?;
+        Ok((!addresses.is_empty()).then_some(Self { addresses, ca_keys }))
     }
 
     /// Runs `unpack`, replaces the addresses in the unpacked files, and returns their directory for `restore.sh`.
     ///
     /// # Errors
-    /// A certificate contains an old address, and its CA's key is not among the files. The directory is then removed.
+    /// A certificate contains an old address, and its CA's key is nowhere. The directory is then removed.
     pub(super) async fn apply(
         &self,
         context: &Context,
         (unpack, archive): (HostScript, Input),
         origin: Origin,
     ) -> Result<String, ModuleError> {
-        let lines: Vec<String> = self.0.iter().map(|(old, new)| format!("{old} {new}")).collect();
+        let lines: Vec<String> =
+            self.addresses.iter().map(|(old, new)| format!("{old} {new}")).collect();
         let script = HostScript::default().set("addresses", &lines.join("\n"));
         let script = script.set("kubeadm_files", KUBELET_DIR);
         let script = script.then(unpack.text()).then(PEM).then(include_str!("readdress.sh"));
@@ -78,7 +85,7 @@ impl Moves {
         let held = output.lines().filter_map(|line| line.strip_prefix("has ")?.parse().ok());
         let kept: Vec<IpAddr> = held.filter(|_| origin == Origin::Host).collect();
         let replace = |address: IpAddr| {
-            let moved = self.0.iter().find(|(old, _)| old.parse() == Ok(address));
+            let moved = self.addresses.iter().find(|(old, _)| old.parse() == Ok(address));
             let new = moved.and_then(|(_, new)| new.parse().ok()).unwrap_or(address);
             [new].into_iter().chain(kept.contains(&address).then_some(address)).collect()
         };
@@ -89,13 +96,18 @@ impl Moves {
             let file = format!("{work}/tree{path}");
             let cas = CAS.map(|ca| format!("{}/{ca}", parent(&file)));
             let days = Some(certificate.days_left_at(now)).filter(|days| *days > 0);
-            let signer = Signer::new(context, &cas);
-            match signer.reissue(&certificate, days.unwrap_or(DAYS_IF_EXPIRED)).await? {
-                Some(new) => write(context, work, &file, new).await?,
-                // Skip this certificate: etcd client hosts lack the CA key, and etcd ignores its addresses.
-                None if origin == Origin::Host && is_etcd_client(&path) => {}
-                None => return Err(no_key(context, &path, origin)),
+            let days = days.unwrap_or(DAYS_IF_EXPIRED);
+            let mut new = Signer::new(context, &cas).reissue(&certificate, days).await?;
+            // etcd ignores the addresses of a client, whose host lacks the CA's key.
+            if new.is_none() && origin == Origin::Host && is_etcd_client(&path) {
+                continue;
             }
+            for key in &self.ca_keys {
+                if new.is_none() {
+                    new = Signer::of(context, key).await?.reissue(&certificate, days).await?;
+                }
+            }
+            write(context, work, &file, new.ok_or_else(|| no_key(context, &path, origin))?).await?;
         }
         Ok(())
     }
@@ -119,7 +131,7 @@ fn no_key(context: &Context, path: &str, origin: Origin) -> ModuleError {
     let (place, hint) = match origin {
         Origin::Backup => ("in the backup", "restore on a host with the old address"),
         Origin::Host => {
-            ("on this host", "put the CA key next to the CA certificate, then run again")
+            ("on any host", "put the CA key next to the CA certificate, then run again")
         }
     };
     let host = context.connection.host();

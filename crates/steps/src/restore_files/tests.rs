@@ -113,6 +113,25 @@ async fn a_certificate_gets_a_new_address_however_the_old_one_is_written() {
     ));
 }
 
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn a_certificate_gets_its_new_address_with_a_key_from_another_hosts_archive() {
+    let scratch = tempfile::tempdir().unwrap();
+    let (top, pki) = (scratch.path().display(), scratch.path().join("pki"));
+    let save = "tar -cf ../other.tar ca.crt ca.key; rm ca.key";
+    sh(&format!("cd {top}; mkdir pki; cd pki; {}; {save}", issue("IP:10.0.0.1")));
+    let key =
+        json!({"certificate": "/ca.crt", "key": "/ca.key", "archive": format!("{top}/other.tar")});
+    let args = json!({
+        "src": archive(&pki), "remote_dir": scratch.path().join("kept"),
+        "addresses": {"10.0.0.1": "10.9.9.9"}, "ca_keys": [key],
+    });
+    task(&context("here", scratch.path()), "restore_files", args).await.unwrap();
+    sh(&format!(
+        "cd {top}/pki; [ ! -e ca.key ] && openssl verify -CAfile ca.crt -verify_ip 10.9.9.9 one.crt"
+    ));
+}
+
 /// An authority in the current directory, and the certificate `one.crt` for these addresses.
 fn issue(names: &str) -> String {
     format!(
