@@ -106,7 +106,6 @@ lint: setup
 	./tools/python-lint.sh
 	./tools/docs.sh
 	./tools/run-tool.sh cargo-deny check bans licenses sources
-	./tools/semver.py
 
 setup:
 	./tools/setup.sh

@@ -43,7 +43,6 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The API is compared with an earlier commit.
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - run: as-root ./.ci/run

@@ -19,7 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # The API is compared with an earlier commit.
+          fetch-depth: 0 # Earlier test results name their commits.
           persist-credentials: false
       - uses: ./.github/actions/prepare
       - name: Check out the projects that tests compare with

@@ -4,7 +4,7 @@
 //! all parts with their checksums. The manifest is signed and is written last: without it there is
 //! no backup. A part is compressed with `zstd` and encrypted with `age`, so it can be read without rrecover:
 //! `age -d -i KEY PART | zstd -d`.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 mod archive;

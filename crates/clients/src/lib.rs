@@ -1,7 +1,7 @@
 //! Provides the tools that steps use on a host: etcdctl, kubectl, the signer, paths, templates and shell functions.
 //!
 //! Nothing here is a step, and nothing here imports one.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 pub mod data_dir;

@@ -1,5 +1,5 @@
 //! Reads and writes the file formats and output of etcd and other datastores. Nothing here connects to a host.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 
 pub mod exposition;
 pub mod kube_object;

@@ -2,7 +2,7 @@
 //!
 //! Everything here is pure: `rrecover_probe` reads the hosts and fills the status.
 //! `docs/reference/rules.md` explains the safety rules.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 
 mod adopt;
 pub mod assess;

@@ -4,7 +4,7 @@
 //! a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`]. Members that appear
 //! only in member lists are queried last. Probe failures are recorded in the status, not returned. Each member's peer
 //! certificate is also presented to the other members: see `peer_trust`.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 mod access;

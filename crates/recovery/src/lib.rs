@@ -2,7 +2,7 @@
 //!
 //! A [`Session`] holds the inventory and each host's SSH route. A [`Run`] executes playbooks in a session and talks to
 //! an [`Operator`]. The CLI implements that trait for a terminal, and the tests implement it with scripted answers.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 
 mod active_run;
 pub mod catalog;

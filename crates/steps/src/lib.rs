@@ -1,5 +1,5 @@
 //! Implements the recovery steps. Each runs on hosts, and playbooks call it like an Ansible module.
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 /// Implements the methods of [`Module`] that return a step's name and its parameters.

@@ -4,7 +4,7 @@
     clippy::missing_panics_doc,
     reason = "a test says what failed by failing"
 )]
-#![expect(missing_docs, reason = "`tools/semver.py` requires them for the public API")]
+#![expect(missing_docs, reason = "some older items have none")]
 
 pub mod containerd;
 pub mod etcd;
