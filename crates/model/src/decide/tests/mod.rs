@@ -33,6 +33,7 @@ mod resume;
 mod salvage;
 mod stacked;
 mod tidy;
+mod tool_sources;
 mod upgrade;
 mod words;
 

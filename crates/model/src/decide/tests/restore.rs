@@ -17,7 +17,7 @@ fn going_back(mut lab: Lab) -> Lab {
     lab
 }
 
-fn tools(etcd: &str, etcdctl: Option<&str>, etcdutl: Option<&str>) -> Tools {
+pub(super) fn tools(etcd: &str, etcdctl: Option<&str>, etcdutl: Option<&str>) -> Tools {
     Tools {
         etcd: Some(etcd.into()),
         etcdctl: etcdctl.map(Into::into),
@@ -37,7 +37,7 @@ fn dirs(etcd: &mut EtcdHost, data: &str, wal: &str) {
     (config.data_dir, config.wal_dir) = (data.into(), wal.into());
 }
 
-fn restored(lab: &Lab) -> Restore {
+pub(super) fn restored(lab: &Lab) -> Restore {
     decision(lab).etcd.restore.expect("must restore")
 }
 
@@ -187,46 +187,6 @@ cases! {
         "DegradedQuorumKept: refuse I-28";
     no_certificate_no_matter: three().dead("node3").moved("node3").clock("node2", 60_000) =>
         "DegradedQuorumKept: repair -etcd3 = node1,node2";
-}
-
-#[test]
-fn a_missing_tool_is_brought_from_a_host_that_has_it() {
-    let restored_with = |there| {
-        let lab = three().version("3.6.1").wiped("node2").dead("node3").moved("node3");
-        lab.etcd("node1", |etcd| etcd.tools = tools("3.6.1", Some("3.6.1"), None))
-            .etcd("node2", |etcd| etcd.tools = tools("3.6.4", None, Some(there)))
-    };
-    let restore = restored(&restored_with("3.6.4"));
-    let source = restore.tool_from.unwrap();
-    assert_eq!((source.host.as_str(), source.path.as_str()), ("node2", "/opt/etcdutl"));
-    assert_eq!(restore.tool, "etcdutl");
-    assert_eq!(refusal(&restored_with("3.5.4")).rule, "I-11", "another version's");
-}
-
-/// The only survivor runs etcd's image, and has no binary of its own.
-fn without_binaries() -> Lab {
-    let runs = Some("registry.test:5000/etcd:3.6.1-0@sha256:00".to_owned());
-    let lab = three().version("3.6.1").wiped("node2").dead("node3").moved("node3");
-    let none = || Tools { etcd: Some("none".into()), ..Tools::default() };
-    lab.etcd("node2", |etcd| etcd.tools = none())
-        .etcd("node1", |etcd| etcd.tools = Tools { runs, ..none() })
-}
-
-#[test]
-fn a_host_without_etcds_image_gets_the_binaries_from_a_peer_or_else_the_backup() {
-    let complete = || tools("3.6.4", Some("3.6.4"), Some("3.6.4"));
-    let of_peer = restored(&without_binaries().etcd("node2", |etcd| etcd.tools = complete()));
-    let source = of_peer.tool_from.unwrap();
-    assert_eq!((&*source.host, &*source.version, &*of_peer.tool), ("node2", "3.6.1", "etcdutl"));
-    assert!(source.image.unwrap().starts_with("registry.test:5000/etcd:3.6.1-0"));
-
-    let mut alone = without_binaries();
-    let refused = refusal(&alone);
-    assert_eq!(refused.rule, "I-11");
-    alone.wanted.saved_binaries = vec!["/backup/images.tar".into()];
-    let alone = alone.etcd("node2", |it| it.tools = tools("3.5.9", Some("3.5.9"), Some("3.5.9")));
-    let source = restored(&alone).tool_from.unwrap();
-    assert_eq!((&*source.host, &*source.archives[0]), ("", "/backup/images.tar"));
 }
 
 #[test]
