@@ -19,25 +19,39 @@ put() {
     cp -L "$1" "root$2"
 }
 
-# Makes a layer of ./root.
+# Makes a layer of ./root, and adds it to those of the next image.
 layer() {
     tar -C root --owner 0 --group 0 --numeric-owner --sort name --mtime @0 -cf layer .
     layer=$(sha256sum layer | cut -d ' ' -f 1)
     mv layer "$layer.tar"
+    layers="$layers $layer"
     rm -rf root
 }
 
-# Adds an image of the newest layer. Arguments: its name, its command as JSON.
+# Prints a JSON array with a string for each layer, in the printf format $1.
+each_layer() {
+    # shellcheck disable=SC2059,SC2086 # the format is the argument, and digests have no blanks
+    printf '[%s]' "$(printf "\"$1\"," $layers | sed 's/,$//')"
+}
+
+# Prints the configuration of an image of the layers. Arguments: its architecture, its command as JSON, and `Entrypoint`
+# if arguments do not replace that command.
+configuration() {
+    cat <<JSON
+{"architecture":"$1","os":"linux","created":"1970-01-01T00:00:00Z",
+ "config":{"Env":["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"],"${3:-Cmd}":$2},
+ "rootfs":{"type":"layers","diff_ids":$(each_layer sha256:%s)},
+ "history":$(each_layer %.0s | sed 's/""/{"created":"1970-01-01T00:00:00Z"}/g')}
+JSON
+}
+
+# Adds an image of the layers that were made since the last one. Arguments: its name, then the last two of
+# `configuration`.
 image() {
     config=config-$(printf '%s' "$1" | tr -c '[:alnum:]' -).json
-    path='PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
-    cat >"$config" <<JSON
-{"architecture":"$architecture","os":"linux","created":"1970-01-01T00:00:00Z",
- "config":{"Env":["$path"],"Cmd":$2},
- "rootfs":{"type":"layers","diff_ids":["sha256:$layer"]},
- "history":[{"created":"1970-01-01T00:00:00Z"}]}
-JSON
-    images="${images:+$images,}{\"Config\":\"$config\",\"RepoTags\":[\"$1\"],\"Layers\":[\"$layer.tar\"]}"
+    configuration "$architecture" "$2" "${3-}" >"$config"
+    images="${images:+$images,}{\"Config\":\"$config\",\"RepoTags\":[\"$1\"],\"Layers\":$(each_layer %s.tar)}"
+    layers=''
 }
 
 # Writes the archive $1 with the images that were added.
@@ -48,4 +62,4 @@ archive() {
     images=''
 }
 
-images=''
+images='' layers=''

@@ -3,32 +3,40 @@
 # and of etcd.
 registry=$1 kubernetes=$2 pause=$3 etcd=$4
 
+# Makes a base layer for these binaries. Like upstream's distroless base, it has no shell.
+base() {
+    mkdir -p root/tmp root/etc
+    echo root:x:0:0:root:/root:/sbin/nologin >root/etc/passwd
+    # Some builds need the dynamic loader, although ldd lists nothing for them.
+    collect /bin/true "$@"
+    layer
+}
+
 programs='kube-apiserver kube-controller-manager kube-scheduler'
-# In one layer, because they may be one program with several names.
-mkdir -p root/usr/local/bin
-# shellcheck disable=SC2086 # names without blanks
-(cd /programs && cp --preserve=links $programs "$OLDPWD/root/usr/local/bin/")
-# Some builds need the dynamic loader, although ldd lists nothing for them.
-collect /bin/true
-layer
 for program in $programs; do
+    base
+    # One binary with several names has one layer, which the images share: each copy would cost every host 150 MB.
+    mkdir -p root/usr/local/bin
+    find /programs -maxdepth 1 -name 'kube-*' -samefile "/programs/$program" \
+        -exec cp --preserve=links -t root/usr/local/bin {} +
+    layer
     image "$registry/$program:v$kubernetes" "[\"$program\"]"
 done
 archive control-plane
 
 put /programs/pause /pause
 layer
-image "$registry/pause:$pause" '["/pause"]'
+image "$registry/pause:$pause" '["/pause"]' Entrypoint
 archive pause
 
+base /etcd/*
 for program in /etcd/*; do
     put "$program" "/usr/local/bin/${program##*/}"
-    collect "$program"
+    layer
 done
-mkdir -p root/tmp
-put /packages/bin/busybox /bin/sh
+mkdir -p root/var/etcd root/var/lib/etcd
 layer
-image "$registry/etcd:$etcd" '["etcd"]'
+image "$registry/etcd:$etcd" '["/usr/local/bin/etcd"]'
 archive etcd
 
 # Kubespray's own nginx.conf must run unmodified: Debian builds `stream` as a module, which the

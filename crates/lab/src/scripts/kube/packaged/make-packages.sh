@@ -10,10 +10,14 @@ root=$out/root
 mkdir "$out/packages"
 cp "$debian"/offered/*.deb "$out/packages/"
 
-# unit NAME DIRECTORY: adds a unit or a drop-in, with its binary in /usr/bin.
+# unit NAME DIRECTORY: adds a unit or a drop-in, with its binary in /usr/bin. The kubelet's does not name a runtime.
 unit() {
-    sed s,/usr/local/bin,/usr/bin, "$units/$1" | install -D -m 0644 /dev/stdin "$root/usr/lib/systemd/system/$2/$1"
+    sed 's,/usr/local/bin,/usr/bin,; s,=containerd.service,=network-online.target,' "$units/$1" |
+        install -D -m 0644 /dev/stdin "$root/usr/lib/systemd/system/$2/$1"
 }
+
+# keep DIRECTORY PACKAGE: adds an empty directory, with the file that upstream puts there.
+keep() { install -D -m 0644 /dev/null "$root$1/.$2-keep"; }
 
 # conffile PATH LINE: adds a configuration file, which dpkg asks about if the host has another.
 conffile() {
@@ -58,19 +62,24 @@ fi
 for plugin in bridge host-local loopback portmap; do
     install -D -t "$root/opt/cni/bin" "$debian/unpacked/usr/lib/cni/$plugin"
 done
+keep /etc/cni/net.d kubernetes-cni
 package kubernetes-cni 1.1.1
 install -D -t "$root/usr/bin" "$2/crictl"
 package cri-tools "$1"
 
 while [ $# -gt 0 ]; do
     install -D -t "$root/usr/bin" "$2/kubelet"
-    install -D -m 0644 /dev/null "$root/etc/kubernetes/manifests/.kubelet-keep"
+    keep /etc/kubernetes/manifests kubelet
+    keep /var/lib/kubelet kubelet
     unit kubelet.service .
     conffile /etc/default/kubelet KUBELET_EXTRA_ARGS=
-    package kubelet "$1" 'conntrack, ethtool, iproute2, iptables, kubernetes-cni, mount, util-linux'
+    package kubelet "$1" 'iptables, kubernetes-cni, mount, util-linux'
     install -D -t "$root/usr/bin" "$2/kubeadm"
     unit 10-kubeadm.conf kubelet.service.d
-    package kubeadm "$1" cri-tools
+    # From 1.32 on, kubeadm needs no crictl, so nodes have none.
+    needs=''
+    dpkg --compare-versions "$1" ge 1.32 || needs=cri-tools
+    package kubeadm "$1" "$needs"
     install -D -t "$root/usr/bin" "$2/kubectl"
     package kubectl "$1"
     shift 2

@@ -1,10 +1,10 @@
 # Adds stand-ins for the images of kube-proxy and CoreDNS, which kubeadm pulls although the lab runs neither. Follows
 # make-images.sh.
 : inputs "${kubernetes-} ${registry-}"
-put /packages/bin/busybox /bin/false
-layer
 wanted=$(/programs/kubeadm config images list --kubernetes-version "$kubernetes" --image-repository "$registry" </dev/null)
 for one in $(echo "$wanted" | grep -E '/(kube-proxy|coredns):'); do
+    put /packages/bin/busybox /bin/false
+    layer
     image "$one" '["/bin/false"]'
 done
 archive stand-ins

@@ -1,5 +1,5 @@
 # Redefines the functions of image-functions.sh, which it follows, to write images to /images as a registry stores them.
-: inputs "${architecture-} ${layer-}"
+: inputs "${architecture-} ${layers-}"
 store=/images/docker/registry/v2 type=application/vnd.docker
 
 # link FILE DIGEST: writes one of the registry's references to a blob.
@@ -16,26 +16,36 @@ blob() {
     link "$repository/_layers/sha256/$digest" "$digest"
 }
 
-# Adds an image of the newest layer. Arguments: its name, its command as JSON.
-image() {
-    name=${1#*/} field=Cmd
-    repository=$store/repositories/${name%:*}
-    # As in Kubernetes' own image, arguments do not replace the binary.
-    [ "${name%:*}" != pause ] || field=Entrypoint
-    cat >config.json <<JSON
-{"architecture":"$architecture","os":"linux","created":"1970-01-01T00:00:00Z",
- "config":{"Env":["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"],"$field":$2},
- "rootfs":{"type":"layers","diff_ids":["sha256:$layer"]}}
-JSON
-    blob config.json container.image.v1+json
-    config=$descriptor
-    [ -e "$layer.tar.gz" ] || gzip --fast --no-name "$layer.tar"
-    blob "$layer.tar.gz" image.rootfs.diff.tar.gzip
-    printf '{"schemaVersion":2,"mediaType":"%s","config":%s,"layers":[%s]}' \
-        "$type.distribution.manifest.v2+json" "$config" "$descriptor" >manifest.json
-    blob manifest.json distribution.manifest.v2+json
+# manifest FILE TYPE: stores a manifest or an index like `blob`.
+manifest() {
+    blob "$@"
     link "$repository/_manifests/revisions/sha256/$digest" "$digest"
-    link "$repository/_manifests/tags/${name##*:}/current" "$digest"
 }
 
-archive() { rm -f ./*.json ./*.tar.gz; }
+# Adds an index with two platforms. The second is one that containerd also accepts on this machine, so that a host has
+# only a part of what it could import. Its binaries are those of the first.
+image() {
+    name=${1#*/} blobs='' manifests='' compatible=386
+    repository=$store/repositories/${name%:*}
+    [ "$architecture" != arm64 ] || compatible=arm
+    for layer in $layers; do
+        [ -e "$layer.tar.gz" ] || gzip --fast --no-name "$layer.tar"
+        blob "$layer.tar.gz" image.rootfs.diff.tar.gzip
+        blobs=${blobs:+$blobs,}$descriptor
+    done
+    for platform in "$architecture" "$compatible"; do
+        configuration "$platform" "$2" "${3-}" >config.json
+        blob config.json container.image.v1+json
+        printf '{"schemaVersion":2,"mediaType":"%s","config":%s,"layers":[%s]}' \
+            "$type.distribution.manifest.v2+json" "$descriptor" "$blobs" >manifest.json
+        manifest manifest.json distribution.manifest.v2+json
+        manifests="${manifests:+$manifests,}{\"platform\":{\"architecture\":\"$platform\",\"os\":\"linux\"},${descriptor#?}"
+    done
+    printf '{"schemaVersion":2,"mediaType":"%s","manifests":[%s]}' \
+        "$type.distribution.manifest.list.v2+json" "$manifests" >index.json
+    manifest index.json distribution.manifest.list.v2+json
+    link "$repository/_manifests/tags/${name##*:}/current" "$digest"
+    layers=''
+}
+
+archive() { rm -f ./*.json ./*.tar ./*.tar.gz; }
