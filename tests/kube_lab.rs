@@ -12,13 +12,15 @@ mod docker;
 mod support;
 
 use docker::objects;
-use rrecover::lab::{DataDirectory, Fault, Kubernetes, Lab, Power, Spec};
+use rrecover::lab::{DataDirectory, Fault, Kubernetes, KubernetesRelease, Lab, Power, Spec};
+use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Topology};
 use std::time::{Duration, Instant};
 use support::boot;
 
 slow!(
     kubernetes_over_an_external_etcd_boots_as_kubespray_lays_it_out_and_breaks,
-    kubernetes_over_its_own_etcd_boots_behind_a_load_balancer_and_breaks
+    kubernetes_over_its_own_etcd_boots_behind_a_load_balancer_and_breaks,
+    a_cluster_from_packages_has_upstreams_images_and_its_choices
 );
 
 /// kubelets and controllers look again every minute or so.
@@ -273,4 +275,58 @@ async fn kubernetes_over_its_own_etcd_boots_behind_a_load_balancer_and_breaks() 
 
     drop(lab);
     assert_eq!(objects(&name), "");
+}
+
+async fn a_cluster_from_packages_has_upstreams_images_and_its_choices() {
+    let release = KubernetesRelease::V1_33;
+    let kubernetes =
+        Kubernetes { control_plane: 2, workers: 0, stacked_etcd: true, haproxy: false };
+    let spec = Spec {
+        packaged: true,
+        plain_kubeadm: true,
+        kubernetes: Some(kubernetes),
+        kubernetes_release: Some(release),
+        etcd_version: release.etcd(),
+        etcd: 2,
+        ..Spec::new("")
+    };
+    let choices = Choices {
+        topology: Topology::Pods,
+        ca_keys: Some(CaKeys::First),
+        endpoint: Some(Endpoint::KubeVip),
+        access: Access::Proxy,
+    };
+    let lab = boot("choices", spec.with_choices(choices)).await;
+    assert_eq!(lab.groups().etcd, ["node3", "node4"]);
+    assert_eq!(lab.ready_nodes("node1").await.unwrap().len(), 2);
+
+    let layers = "cd /var/lib/containerd/*.overlayfs/snapshots; ls -d */fs/usr/local/bin/etcd* | cut -d / -f 1 | uniq";
+    assert_eq!(lab.exec("node3", layers).await.unwrap().lines().count(), 3);
+    need(&lab, "node3", "cd /proc/$(pidof etcd)/root && test ! -e bin/sh && ! command -v crictl")
+        .await;
+    need(&lab, "node3", "ctr -n k8s.io images list | grep /etcd: | grep -E 'linux/(386|arm\\b)'")
+        .await;
+
+    let keys = "cd /etc/kubernetes/pki; find . -name '*ca.key' | sort | xargs";
+    for (host, expected) in [
+        ("node1", "./ca.key ./front-proxy-ca.key\n"),
+        ("node2", "./ca.key\n"),
+        ("node3", "./etcd/ca.key\n"),
+        ("node4", "\n"),
+    ] {
+        assert_eq!(lab.exec(host, keys).await.unwrap(), expected, "{host}");
+    }
+
+    let proxied = "export $(grep -az _PROXY= /proc/$(pidof kubelet)/environ | xargs -0)
+        curl --silent --show-error --max-time 10 https://node2:6443 2>&1 | grep 403";
+    need(&lab, "node1", proxied).await;
+
+    // The virtual address follows the Lease.
+    let holder = "-n kube-system get lease plndr-cp-lock -o jsonpath={.spec.holderIdentity}";
+    assert_eq!(lab.kubectl("node2", holder).await.unwrap(), "node1");
+    lab.kill("node1").await.unwrap();
+    wait_until("the API at the virtual address", async || {
+        lab.kubectl("node2", holder).await.is_ok_and(|holder| holder == "node2")
+    })
+    .await;
 }

@@ -3,8 +3,9 @@
 use clap::{Args, Subcommand, ValueEnum};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_lab::{
-    ContainerdRelease, DataDirectory, EtcdVersion, Fault, Kubernetes, KubernetesRelease,
-    KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec, render_status,
+    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Fault, Kubernetes,
+    KubernetesRelease, KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec,
+    render_status,
 };
 use std::path::PathBuf;
 
@@ -127,8 +128,11 @@ pub struct KubeArgs {
     #[arg(long, default_value_if("flavour", "kubeadm", "true"), conflicts_with_all = ["etcd", "kubespray"])]
     pub plain_kubeadm: bool,
     /// Like `--plain-kubeadm`, with nodes that are installed from packages and pull their images from a registry
-    #[arg(long, default_value_if("flavour", "packaged", "true"), conflicts_with_all = ["etcd", "kubespray"])]
+    #[arg(long, default_value_if("flavour", "packaged", "true"), conflicts_with = "kubespray")]
     pub packaged: bool,
+    /// How a cluster from packages is built.
+    #[command(flatten)]
+    pub choices: Choices,
     /// Run stand-ins for RKE2 servers, whose etcd and API server are static pods, with `--flavour k3s`
     #[arg(long, default_value_if("flavour", "rke2", "true"))]
     pub rke2: bool,
@@ -212,8 +216,8 @@ pub struct UpArgs {
     /// The Kubernetes on it
     #[command(flatten)]
     pub kube: KubeArgs,
-    /// Number of etcd members under systemd [default: 3]. With Kubernetes, they run on its nodes,
-    /// control planes first, and any further members on dedicated hosts
+    /// Number of members of an etcd that is not stacked [default: 3]. With Kubernetes, they run on its nodes,
+    /// control planes first, and any further members on dedicated hosts, unless `--topology` says otherwise
     #[arg(long, value_name = "N", conflicts_with = "stacked_etcd")]
     pub etcd: Option<usize>,
     /// Number of additional empty hosts, to replace or add members
@@ -280,7 +284,7 @@ impl UpArgs {
             (None, true) => DataDirectory::Mounted,
             (None, false) => DataDirectory::Plain,
         };
-        Ok(Spec {
+        let spec = Spec {
             name: self.which.name,
             directory: self.dir,
             etcd: self.etcd.unwrap_or(match self.kube.flavour {
@@ -294,6 +298,7 @@ impl UpArgs {
             kubernetes_release: release,
             containerd: self.kube.containerd,
             packaged: self.kube.packaged,
+            choices: self.kube.choices,
             rke2: self.kube.rke2,
             upgradable: self.kube.upgradable,
             runtime: self.kube.runtime.unwrap_or_default(),
@@ -314,7 +319,8 @@ impl UpArgs {
             sudo_password: self.sudo_password,
             ipv6: self.ipv6,
             subnet: Some(self.subnet).filter(|subnet| subnet != "auto"),
-        })
+        };
+        Ok(spec.with_choices(self.kube.choices))
     }
 }
 
@@ -331,8 +337,9 @@ pub async fn run(args: LabArgs) -> Result<String, Failure> {
             }
             let spec = up.spec()?;
             let spec = if chosen { spec } else { spec.as_can_be_had().await };
+            let access = spec.choices.access;
             let mut lab = Lab::up(spec).await?;
-            let text = booted(&lab).await?;
+            let text = booted(&lab, access).await?;
             if !sites.is_empty() {
                 lab.apply_sites(&sites.iter().map(String::as_str).collect::<Vec<_>>()).await?;
             }
@@ -374,17 +381,20 @@ async fn exec(lab: &Lab, host: &str, script: &str) -> Result<String, Failure> {
 }
 
 /// How the new lab is, and how to use it.
-async fn booted(lab: &Lab) -> Result<String, LabError> {
+async fn booted(lab: &Lab, access: Access) -> Result<String, LabError> {
     let status = render_status(&lab.status().await?);
     let directory = lab.directory().display();
     let password = lab.become_password_path().map_or_else(String::new, |path| {
         format!("sudo       --become-password-file {}\n", path.display())
     });
+    let direct = match access {
+        Access::Bastion => String::new(),
+        Access::Direct | Access::Proxy => format!("no bastion -i {directory}/inventory-direct\n"),
+    };
     Ok(format!(
         "{status}\n\
          inventory  -i {directory}/inventory\n\
-         no bastion -i {directory}/inventory-direct\n\
-         {password}\
+         {direct}{password}\
          by hand    ssh -F {directory}/ssh_config node1\n"
     ))
 }
@@ -426,6 +436,7 @@ mod tests {
             kubernetes_release: None,
             containerd: None,
             packaged: false,
+            choices: Choices::default(),
             rke2: false,
             upgradable: false,
             runtime: Runtime::default(),
@@ -470,6 +481,21 @@ mod tests {
         let spec = up(&["--flavour=packaged", "--kubernetes=1.34", "--containerd=1.6"]).unwrap();
         assert_eq!(spec.etcd_version, EtcdVersion::V3_6);
         assert_eq!(spec.containerd, Some(ContainerdRelease::V1_6));
+    }
+
+    #[test]
+    fn the_choices_of_a_packaged_lab_reach_the_spec() {
+        let options = "--flavour packaged --control-plane 2 --topology pods --ca-keys all \
+                       --endpoint load-balancer --access bastion";
+        let spec = up(&options.split_whitespace().collect::<Vec<_>>()).unwrap();
+        let kubernetes =
+            Kubernetes { control_plane: 2, workers: 1, stacked_etcd: false, haproxy: true };
+        assert_eq!((spec.kubernetes, spec.etcd, spec.sudo_password), (Some(kubernetes), 3, true));
+        assert_eq!(spec.choices.ca_keys, Some(rrecover_lab::CaKeys::All));
+        let colocated = ["--flavour=packaged", "--topology=colocated-units", "--control-plane=2"];
+        assert_eq!(up(&colocated).unwrap().etcd, 2);
+        assert_eq!(up(&["--flavour=packaged", "--topology=units", "--etcd=1"]).unwrap().etcd, 1);
+        assert!(up(&["--flavour=packaged", "--topology=units", "--stacked-etcd"]).is_err());
     }
 
     #[test]

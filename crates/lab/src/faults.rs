@@ -87,9 +87,12 @@ impl Lab {
             Fault::Start => self.start(host).await,
             Fault::StopEtcd => self.stop_etcd(host).await,
             Fault::WipeData => self.under_etcd(host, WIPE_DATA).await,
-            Fault::Wipe if self.state.spec.is_stacked() => {
-                let wipe = [kube::STOP_STACKED, kube::WIPE_STACKED].concat();
+            Fault::Wipe if self.state.spec.has_etcd_pods() => {
+                let wipe = [kube::STOP_ETCD_POD, kube::WIPE_ETCD_POD].concat();
                 self.act(host, &wipe).await
+            }
+            Fault::Wipe if self.state.spec.packaged => {
+                self.act(host, kube::packaged::etcd::WIPE).await
             }
             Fault::Wipe => self.exec(host, WIPE).await.map(drop),
             Fault::Corrupt => self.under_etcd(host, CORRUPT).await,
@@ -165,8 +168,8 @@ impl Lab {
 
     /// Stops etcd on a host.
     pub async fn stop_etcd(&self, host: &str) -> Result<(), LabError> {
-        let stacked = self.state.spec.is_stacked();
-        self.act(host, if stacked { kube::STOP_STACKED } else { STOP }).await
+        let is_pod = self.state.spec.has_etcd_pods();
+        self.act(host, if is_pod { kube::STOP_ETCD_POD } else { STOP }).await
     }
 
     /// Cuts a host off the network. Its processes go on.
@@ -209,29 +212,35 @@ impl Lab {
 
     /// Does something to etcd's data while etcd is stopped.
     async fn under_etcd(&self, host: &str, script: &str) -> Result<(), LabError> {
-        let (stop, start) = if self.state.spec.is_stacked() {
-            (kube::STOP_STACKED, kube::START_STACKED)
+        let (stop, start) = if self.state.spec.has_etcd_pods() {
+            (kube::STOP_ETCD_POD, kube::START_ETCD_POD)
         } else {
             (STOP, START)
         };
         self.act(host, &[stop, script, start].concat()).await
     }
 
-    /// Expires a host's certificates. A worker temporarily gets the CA key, which only control planes have.
+    /// Expires a host's certificates. It temporarily gets the keys of the CAs that it lacks.
     async fn expire_certificates(&self, host: &str) -> Result<(), LabError> {
         let issues = [Layout::Openshift3, Layout::Rke1, Layout::K3s, Layout::K0s];
         if issues.contains(&self.state.spec.layout) {
             return self.act(host, EXPIRE_ISSUED).await;
         }
+        let spec = &self.state.spec;
+        // In a packaged lab, that includes etcd hosts, and hosts that have joined later.
+        if let Some(lent) = self.saved_authorities() {
+            let script = kube::expire_certificates(spec, &lent);
+            return kube::packaged::run(spec, self.host(host)?, &script).await.map(drop);
+        }
         let mut planes = self.state.hosts.iter().filter(|one| one.role == Role::ControlPlane);
-        let (Some(plane), Some(kubernetes)) = (planes.next(), &self.state.spec.kubernetes) else {
+        let Some(plane) = planes.next() else {
             return self.to_node(host, "").await;
         };
         let mut lent = String::new();
         if self.host(host)?.role != Role::ControlPlane {
-            lent = self.exec(&plane.name, &kube::lend_authority(kubernetes)).await?;
+            lent = self.exec(&plane.name, &kube::lend_authority(spec)).await?;
         }
-        self.to_node(host, &kube::expire_certificates(kubernetes, &lent)).await
+        self.to_node(host, &kube::expire_certificates(spec, &lent)).await
     }
 
     /// Does something to a node of Kubernetes.

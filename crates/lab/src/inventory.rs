@@ -32,11 +32,9 @@ pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError>
             continue;
         }
         write(&inventory.join("group_vars/etcd.yml"), &etcd_variables(&state.spec))?;
-        if let Some(kubernetes) = &state.spec.kubernetes
-            && !state.spec.layout.is_foreign()
-        {
+        if state.spec.kubernetes.is_some() && !state.spec.layout.is_foreign() {
             let path = inventory.join("group_vars/k8s_cluster.yml");
-            write(&path, &super::kube::inventory_variables(&state.spec, kubernetes))?;
+            write(&path, &super::kube::inventory_variables(&state.spec))?;
         }
     }
     write_ssh_files(directory, state)
@@ -108,7 +106,7 @@ fn hosts_file(state: &State, bastion: bool) -> String {
     let is_okd = state.spec.layout == Layout::Openshift3;
     for (group, members) in state.groups.named() {
         if (is_okd && group.contains("kube"))
-            || (state.spec.plain_kubeadm && group.contains("etcd"))
+            || (state.spec.plain_kubeadm && state.spec.is_stacked() && group.contains("etcd"))
         {
             continue;
         }

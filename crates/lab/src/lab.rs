@@ -13,8 +13,9 @@ use std::time::Duration;
 
 /// Two election timeouts, and what a busy machine adds.
 const HEALTHY: Duration = Duration::from_secs(60);
-/// Each server of k3s and k0s is a whole Kubernetes, and the second waits for the first.
-const SERVERS_HEALTHY: Duration = Duration::from_secs(400);
+/// Each server of k3s and k0s is a whole Kubernetes, and the second waits for the first. A pod waits for its kubelet
+/// and its image.
+const SLOWLY_HEALTHY: Duration = Duration::from_secs(400);
 
 /// A lab. Dropping it leaves it running; [`Lab::down`] takes it away.
 #[derive(Debug)]
@@ -97,15 +98,20 @@ impl Lab {
         container::script(self.name(), host, script).output().await
     }
 
-    /// Runs `etcdctl ARGUMENTS` on a member with Kubespray's CLI settings (its own endpoint); in its
-    /// container where etcd is stacked.
+    /// Runs `etcdctl ARGUMENTS` on a member, against its own endpoint; in its container where etcd is a pod.
     pub async fn etcdctl(&self, host: &str, arguments: &str) -> Result<String, LabError> {
-        let settings = match &self.state.spec {
-            spec if spec.is_stacked() => kube::ETCDCTL_STACKED,
-            spec if spec.runs_rke() => rke1::ETCDCTL,
-            _ => ETCDCTL,
-        };
+        let settings = self.etcdctl_function(self.host(host)?);
         self.exec(host, &format!("{settings}etcdctl {arguments}")).await
+    }
+
+    /// The script that defines `etcdctl` on a member.
+    pub(super) fn etcdctl_function(&self, host: &Host) -> String {
+        match &self.state.spec {
+            spec if spec.has_etcd_pods() => kube::etcd_pod::etcdctl(spec, host),
+            spec if spec.packaged => kube::packaged::etcd::ETCDCTL.to_owned(),
+            spec if spec.runs_rke() => rke1::ETCDCTL.to_owned(),
+            _ => ETCDCTL.to_owned(),
+        }
     }
 
     /// Keys below `prefix` and their values, as the member on `host` serves them (linearizable).
@@ -133,11 +139,12 @@ impl Lab {
                 if of_etcd.clone().all(|one| !one.is_running() || one.etcd_healthy) {
                     return Ok(());
                 }
-                tokio::time::sleep(Duration::from_millis(200)).await;
+                tokio::time::sleep(Duration::from_millis(500)).await;
             }
         };
-        let is_server = matches!(self.state.spec.layout, Layout::K3s | Layout::K0s);
-        let deadline = if is_server { SERVERS_HEALTHY } else { HEALTHY };
+        let spec = &self.state.spec;
+        let is_slow = matches!(spec.layout, Layout::K3s | Layout::K0s) || spec.has_etcd_pods();
+        let deadline = if is_slow { SLOWLY_HEALTHY } else { HEALTHY };
         tokio::time::timeout(deadline, healthy).await.unwrap_or_else(|_| {
             let what = format!("waiting for etcd of lab `{}` to become healthy", self.name());
             Err(LabError::Deadline { what, deadline })

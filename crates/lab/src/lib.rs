@@ -16,6 +16,7 @@
 //! `$RRECOVER_LAB_PROGRAMS` takes precedence over the cache.
 
 mod cache;
+mod choices;
 mod container;
 mod debian;
 mod error;
@@ -45,6 +46,7 @@ mod upstream;
 mod versions;
 mod writer;
 
+pub use choices::{Access, CaKeys, Choices, Endpoint, Topology};
 pub use container::{Power, RIGHTS};
 pub use error::LabError;
 pub use faults::Fault;

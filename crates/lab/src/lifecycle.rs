@@ -145,10 +145,10 @@ async fn boot(
     let names: Vec<&str> = state.hosts.iter().map(|host| host.name.as_str()).collect();
     tracing::info!("booting {} on {subnet}", names.join(", "));
     let password = spec.sudo_password.then(keys::password).transpose()?;
-    // Kubespray and RKE get empty hosts.
-    let is_empty = spec.kubespray.is_some() || spec.runs_rke();
+    // Kubespray and RKE get empty hosts, and a packaged lab sets up its own etcd.
+    let has_own_etcd = spec.kubespray.is_some() || spec.runs_rke() || spec.packaged;
     let those = |wanted: fn(&Host) -> bool| -> Vec<Host> {
-        state.hosts.iter().filter(|host| !is_empty && wanted(host)).cloned().collect()
+        state.hosts.iter().filter(|host| !has_own_etcd && wanted(host)).cloned().collect()
     };
     let members = those(|host| host.member);
     let clients = if spec.is_stacked() {

@@ -20,7 +20,8 @@ pub(super) fn hosts(subnet: &Subnet, spec: &Spec) -> Vec<Host> {
         hosts.push(in_front("lb", subnet.balancer(), Role::Balancer));
     }
     let nodes = kubernetes.control_plane + kubernetes.workers;
-    let booted = nodes.max(spec.etcd);
+    let members = spec.first_member(nodes) + 1..=spec.first_member(nodes) + spec.etcd;
+    let booted = nodes.max(*members.end());
     hosts.extend((1..=u8::MAX).take(booted + spec.spare).map(|number| {
         let role = match usize::from(number) {
             position if position <= kubernetes.control_plane => Role::ControlPlane,
@@ -32,7 +33,7 @@ pub(super) fn hosts(subnet: &Subnet, spec: &Spec) -> Vec<Host> {
             name: format!("node{number}"),
             address: subnet.node(number),
             role,
-            member: usize::from(number) <= spec.etcd,
+            member: members.contains(&usize::from(number)),
             number,
         }
     }));
@@ -66,6 +67,16 @@ mod tests {
             planned(&spec),
             expected.map(|(name, role, etcd)| (name.to_owned(), role, etcd))
         );
+    }
+
+    #[test]
+    fn dedicated_members_come_after_the_nodes() {
+        let choices = crate::Choices { topology: crate::Topology::Pods, ..Default::default() };
+        let spec = Spec { packaged: true, ..Spec::stacked("x") }.with_choices(choices);
+        let members = planned(&spec).into_iter().filter(|(_, _, member)| *member);
+        let expected =
+            ["node5", "node6", "node7"].map(|name| (name.to_owned(), Role::Member, true));
+        assert_eq!(members.collect::<Vec<_>>(), expected);
     }
 
     #[test]

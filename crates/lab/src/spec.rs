@@ -1,6 +1,6 @@
 //! Defines and validates the spec of a lab.
 
-use super::{ContainerdRelease, KubernetesRelease, LabError, kube, programs};
+use super::{Choices, ContainerdRelease, KubernetesRelease, LabError, kube, programs};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -160,9 +160,8 @@ pub struct Spec {
     pub name: String,
     /// Where its key, inventory and state go; `./.lab/NAME` when not given.
     pub directory: Option<PathBuf>,
-    /// How many members of an etcd that systemd runs. With Kubernetes they are on the first hosts
-    /// of it, control plane before workers, and on hosts of their own beyond these; none when etcd
-    /// is stacked.
+    /// How many members etcd has; none when it is stacked. With Kubernetes they are on its first hosts, control planes
+    /// before workers, and on dedicated hosts beyond these, unless the `choices` give all of them dedicated hosts.
     pub etcd: usize,
     /// The Kubernetes on it; without one a lab is etcd alone.
     pub kubernetes: Option<Kubernetes>,
@@ -178,6 +177,10 @@ pub struct Spec {
     /// Whether nodes are installed from packages and pull their images from a registry. Needs `plain_kubeadm`.
     #[serde(default)]
     pub packaged: bool,
+    /// How a packaged lab is built; set by [`Spec::with_choices`].
+    #[doc(hidden)] // internal
+    #[serde(default)]
+    pub choices: Choices,
     /// Whether a packaged lab also offers the packages and images of the next minor release.
     #[serde(default)]
     pub upgradable: bool,
@@ -229,6 +232,7 @@ impl Spec {
             kubernetes_release: None,
             containerd: None,
             packaged: false,
+            choices: Choices::default(),
             upgradable: false,
             runtime: Runtime::default(),
             addons: false,
@@ -281,12 +285,18 @@ impl Spec {
         self.kubernetes.as_ref().is_some_and(|kubernetes| kubernetes.stacked_etcd)
     }
 
+    /// How many hosts come before the first member, in a lab with so many nodes.
+    pub(super) fn first_member(&self, nodes: usize) -> usize {
+        if self.choices.topology.has_dedicated_hosts() { nodes } else { 0 }
+    }
+
     /// The most hosts that fit the lab's address plan.
     const MOST_HOSTS: usize = 200;
 
     /// Refuses what cannot be booted, before anything is made.
     pub(super) fn check(&self) -> Result<(), LabError> {
         check_name(&self.name)?;
+        self.check_choices()?;
         if self.is_stacked() != (self.etcd == 0) {
             let reason = if self.is_stacked() {
                 "stacked etcd is on every control-plane host; leave `--etcd` out"
@@ -318,7 +328,8 @@ impl Spec {
             return Err(LabError::invalid(reason));
         }
         let nodes = kubernetes.map_or(0, |one| one.control_plane.saturating_add(one.workers));
-        if nodes.max(self.etcd).saturating_add(self.spare) > Self::MOST_HOSTS {
+        let members = self.first_member(nodes).saturating_add(self.etcd);
+        if nodes.max(members).saturating_add(self.spare) > Self::MOST_HOSTS {
             let most = Self::MOST_HOSTS;
             return Err(LabError::invalid(format!("a lab has at most {most} hosts")));
         }

@@ -47,7 +47,7 @@ pub struct Host {
     pub address: String,
     /// What it was booted as.
     pub role: Role,
-    /// Whether it was booted as a member of an etcd that systemd runs.
+    /// Whether it was booted as a member of an etcd that is not stacked.
     pub member: bool,
     /// N of `nodeN`; 0 for hosts in front.
     pub number: u8,

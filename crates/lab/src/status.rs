@@ -1,8 +1,7 @@
 //! Reports the state of a lab's hosts, through Docker instead of SSH.
 
 use super::container::Power;
-use super::install_etcd::ETCDCTL;
-use super::state::Role;
+use super::state::{Host, Role};
 use super::{Lab, LabError, container, kube, rke1};
 use futures_util::future::try_join_all;
 
@@ -56,7 +55,7 @@ impl Lab {
             api_answers: false,
         };
         if status.is_running() && !known.role.is_in_front() {
-            let said = self.run(name, &self.question(&known.in_url())).await?.stdout;
+            let said = self.run(name, &self.question(known)).await?.stdout;
             let answer = |key: &str| said.lines().find_map(|line| line.strip_prefix(key));
             if let Some(unit) = answer("etcd ") {
                 unit.clone_into(&mut status.etcd_unit);
@@ -75,15 +74,17 @@ impl Lab {
     }
 
     /// A script that prints `etcd STATE`, `kubelet STATE`, and `healthy` and `ready` where that is so.
-    fn question(&self, address: &str) -> String {
+    fn question(&self, host: &Host) -> String {
+        let address = host.in_url();
         if self.state.spec.runs_rke() {
             return rke1::STATUS.to_owned();
         }
-        let etcd = if self.state.spec.is_stacked() {
-            kube::STACKED_STATUS.to_owned()
+        let etcd = if self.state.spec.has_etcd_pods() {
+            kube::etcd_pod::status(&self.state.spec, host)
         } else {
             let health = "etcdctl --dial-timeout=3s --command-timeout=5s endpoint health";
-            format!("unit etcd; ({ETCDCTL}{health}) >/dev/null 2>&1 && echo healthy\n")
+            let function = self.etcdctl_function(host);
+            format!("unit etcd; ({function}{health}) >/dev/null 2>&1 && echo healthy\n")
         };
         let kubernetes = if self.state.spec.kubernetes.is_some() {
             format!(

@@ -129,13 +129,13 @@ impl Spec {
             "`--upgradable` needs `--flavour packaged` and `--kubernetes` 1.29 to 1.33"
         } else if !self.packaged {
             return Ok(());
-        } else if !self.plain_kubeadm || !self.is_stacked() || self.layout != Layout::Host {
-            "a packaged lab has plain kubeadm and stacked etcd; use `--flavour packaged`"
+        } else if !self.plain_kubeadm || self.layout != Layout::Host {
+            "a packaged lab has plain kubeadm; use `--flavour packaged`"
         } else {
             let unsupported = [
                 ("--kubernetes 1.20", minor == KubernetesRelease::V1_20),
                 ("--runtime", !is_containerd),
-                ("--haproxy", self.kubernetes.as_ref().is_some_and(|one| one.haproxy)),
+                ("--events", self.events),
                 ("--addons", self.addons),
                 ("--kubespray", self.kubespray.is_some()),
                 ("--ipv6", self.ipv6),

@@ -1,10 +1,9 @@
 //! Bootstraps the cluster on prepared hosts: `kubeadm init` on the first, then `kubeadm join` on the others.
 
-use super::config::Cluster;
+use super::config::{Cluster, Layout};
 use super::packaged;
 use crate::container::{self, here_document, script};
 use crate::install_etcd::events_servers;
-use crate::network::Subnet;
 use crate::process::Process;
 use crate::state::{Host, Role};
 use crate::{Kubernetes, Lab, LabError, Spec, programs};
@@ -26,11 +25,12 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
     };
     let cluster = Cluster {
         kubernetes,
+        layout: Layout::of(spec),
         runtime: spec.runtime,
         ipv6: spec.ipv6,
         plain: spec.plain_kubeadm,
         packaged: spec.packaged,
-        virtual_address: packaged::virtual_address(spec, &Subnet::parse(&lab.state.subnet, false)?),
+        shared_endpoint: packaged::endpoint::shared(lab)?,
         release: &spec.release(),
         hosts: lab.hosts(),
         etcd: &etcd,
@@ -42,9 +42,8 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
     let workers = cluster.of_role(Role::Worker);
     let Some((first, others)) = control_plane.split_first() else { return Ok(()) };
     tracing::info!("creating a cluster of {} nodes", control_plane.len() + workers.len());
-    if let Some(address) = &cluster.virtual_address {
-        let install = |host| packaged::install_endpoint(spec, host, lab.hosts(), address);
-        try_join_all(control_plane.iter().copied().map(install)).await?;
+    if spec.packaged {
+        try_join(packaged::etcd::start(lab, first), packaged::endpoint::before_init(lab)).await?;
     }
     let configuration = here_document("/etc/kubernetes/kubeadm-config.yaml", &cluster.init(first)?);
     let upload = if spec.packaged && others.is_empty() { "" } else { "--upload-certs" };
@@ -53,8 +52,8 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
         preflight(spec)
     );
     run_kubeadm(spec, &cluster, first, &configuration, &init).await?;
-    if kubernetes.stacked_etcd {
-        lab.save_stacked_client(&first.name).await?;
+    if cluster.layout == Layout::Kubeadm {
+        lab.save_etcd_client(&first.name).await?;
     }
     let join_control_plane = async {
         if kubernetes.stacked_etcd {
@@ -68,6 +67,10 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
     };
     let join_workers = try_join_all(workers.iter().map(|host| join(spec, &cluster, host)));
     try_join(join_control_plane, join_workers).await?;
+    if spec.packaged {
+        packaged::endpoint::after_joins(lab, others).await?;
+        packaged::authorities::place(lab).await?;
+    }
     let nodes: Vec<&str> =
         control_plane.iter().chain(&workers).map(|host| host.name.as_str()).collect();
     lab.wait_ready(&nodes).await?;

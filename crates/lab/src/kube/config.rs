@@ -1,6 +1,5 @@
 //! Renders the configuration of kubeadm, the kubelet and nginx, and the inventory's Kubernetes variables.
 
-use super::packaged::BALANCER_PORT;
 use super::release::Release;
 use crate::container::{BALANCER_NAME, here_document};
 use crate::state::{Host, Role};
@@ -44,9 +43,9 @@ pub(super) enum Layout {
 }
 
 impl Layout {
-    /// etcd decides: Kubespray's own is external.
-    pub(super) fn of(kubernetes: &Kubernetes) -> Self {
-        if kubernetes.stacked_etcd { Self::Kubeadm } else { Self::Kubespray }
+    /// Kubespray's own etcd is external, and it installs no packages.
+    pub(super) fn of(spec: &Spec) -> Self {
+        if spec.is_stacked() || spec.packaged { Self::Kubeadm } else { Self::Kubespray }
     }
 
     /// Where Kubernetes' certificates are.
@@ -73,6 +72,7 @@ impl Layout {
 #[derive(Debug)]
 pub(super) struct Cluster<'a> {
     pub(super) kubernetes: &'a Kubernetes,
+    pub(super) layout: Layout,
     pub(super) runtime: Runtime,
     pub(super) release: &'a Release,
     pub(super) hosts: &'a [Host],
@@ -85,8 +85,8 @@ pub(super) struct Cluster<'a> {
     pub(super) plain: bool,
     /// See [`Spec::packaged`].
     pub(super) packaged: bool,
-    /// The address that keepalived holds, if it runs.
-    pub(super) virtual_address: Option<String>,
+    /// The shared endpoint of a packaged lab, if it has one.
+    pub(super) shared_endpoint: Option<String>,
     /// Where API servers find the second etcd; empty where there is none.
     pub(super) events: String,
 }
@@ -107,10 +107,10 @@ impl Cluster<'_> {
         }
     }
 
-    /// Where hosts join: the virtual address, the load balancer, or without either the first control plane.
+    /// Where hosts join: the shared endpoint, the load balancer, or without either the first control plane.
     fn endpoint(&self) -> String {
-        if let Some(address) = &self.virtual_address {
-            return format!("{address}:{BALANCER_PORT}");
+        if let Some(endpoint) = &self.shared_endpoint {
+            return endpoint.clone();
         }
         if self.kubernetes.haproxy {
             return format!("{BALANCER_NAME}:6443");
@@ -131,14 +131,14 @@ impl Cluster<'_> {
 
     fn kubeadm(&self, host: &Host, joins: bool) -> Result<String, LabError> {
         let Release { version, api, registry, taint, .. } = self.release;
-        let layout = Layout::of(self.kubernetes);
+        let layout = self.layout;
         let networks = Networks::of(self.ipv6);
         let members = self.hosts.iter().filter(|host| host.member);
         let variables = json!({
             "joins": joins,
             "plain": self.plain,
             "packaged": self.packaged,
-            "has_endpoint": !self.packaged || self.virtual_address.is_some(),
+            "has_endpoint": !self.packaged || self.shared_endpoint.is_some() || self.kubernetes.control_plane > 1,
             "controls": host.role == Role::ControlPlane,
             "node": host.name,
             "address": host.address,
@@ -188,7 +188,8 @@ pub(super) fn kubelet_configuration(
     render("kubelet-config.yaml.j2", text, variables)
 }
 
-fn render(name: &str, text: &str, variables: Value) -> Result<String, LabError> {
+/// Renders one of the lab's templates.
+pub(super) fn render(name: &str, text: &str, variables: Value) -> Result<String, LabError> {
     let Value::Object(variables) = variables else { return Ok(text.to_owned()) };
     let scope = Scope::default().extend_data(variables);
     scope
@@ -289,8 +290,8 @@ pub(super) fn pod_network_template(ipv6: bool) -> String {
 }
 
 /// `group_vars/k8s_cluster.yml` of the inventory.
-pub(crate) fn inventory_variables(spec: &Spec, kubernetes: &Kubernetes) -> String {
-    let certificates = Layout::of(kubernetes).certificates();
+pub(crate) fn inventory_variables(spec: &Spec) -> String {
+    let certificates = Layout::of(spec).certificates();
     let version = spec.release().version;
     let Networks { services, pods, node, .. } = Networks::of(spec.ipv6);
     let six = if spec.ipv6 { "_ipv6" } else { "" };

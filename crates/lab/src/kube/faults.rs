@@ -1,7 +1,7 @@
 //! Defines the scripts that inject faults into a Kubernetes host.
 
 use super::config::Layout;
-use crate::Kubernetes;
+use crate::Spec;
 
 /// kubelet stopped. Pods go on.
 pub(crate) const STOP_KUBELET: &str = "systemctl stop kubelet";
@@ -23,31 +23,31 @@ test ! -e /var/lib/rrecover/stopped/etcd.yaml ||
 ";
 
 /// Stops the pod by taking its manifest away.
-pub(crate) const STOP_STACKED: &str = "set -e
+pub(crate) const STOP_ETCD_POD: &str = "set -e
 mkdir -p /var/lib/rrecover/stopped
 mv /etc/kubernetes/manifests/etcd.yaml /var/lib/rrecover/stopped/etcd.yaml
 while pgrep -x etcd >/dev/null; do sleep 0.2; done
 ";
 
-/// Follows a script that begins with [`STOP_STACKED`].
-pub(crate) const START_STACKED: &str =
+/// Follows a script that begins with [`STOP_ETCD_POD`].
+pub(crate) const START_ETCD_POD: &str =
     "mv /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/manifests/etcd.yaml\n";
 
-/// Runs after [`STOP_STACKED`], and deletes etcd's certificates, manifest and data.
-pub(crate) const WIPE_STACKED: &str = "
+/// Runs after [`STOP_ETCD_POD`], and deletes etcd's certificates, manifest and data.
+pub(crate) const WIPE_ETCD_POD: &str = "
 rm -rf /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/pki/etcd \\
     /etc/kubernetes/pki/apiserver-etcd-client.crt /etc/kubernetes/pki/apiserver-etcd-client.key
 find /var/lib/etcd -mindepth 1 -delete
 ";
 
 /// Prints what a worker needs to sign certificates.
-pub(crate) fn lend_authority(kubernetes: &Kubernetes) -> String {
-    let directory = Layout::of(kubernetes).certificates();
+pub(crate) fn lend_authority(spec: &Spec) -> String {
+    let directory = Layout::of(spec).certificates();
     format!("tar -C {directory} -c ca.crt ca.key | base64 -w 0")
 }
 
-/// Returns the script that expires a node's certificates. `lent` is the CA archive that a worker needs.
-pub(crate) fn expire_certificates(kubernetes: &Kubernetes, lent: &str) -> String {
+/// Returns the script that expires a host's certificates. `lent` is an archive with the CAs whose keys it lacks.
+pub(crate) fn expire_certificates(spec: &Spec, lent: &str) -> String {
     let script = include_str!("../scripts/kube/expire-certificates.sh");
-    format!("PKI={}\nLENT={lent}\n{script}", Layout::of(kubernetes).certificates())
+    format!("PKI={}\nLENT={lent}\n{script}", Layout::of(spec).certificates())
 }

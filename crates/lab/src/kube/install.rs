@@ -28,9 +28,7 @@ pub(crate) async fn install(
     artefacts: &Artefacts,
 ) -> Result<(), LabError> {
     match host.role {
-        Role::ControlPlane | Role::Worker if spec.packaged => {
-            packaged::install_node(spec, host).await
-        }
+        _ if spec.packaged => packaged::install(spec, host).await,
         Role::ControlPlane | Role::Worker => {
             install_node(spec, kubernetes, host, hosts, artefacts).await
         }
@@ -52,7 +50,7 @@ async fn install_node(
     let name = container(&spec.name, &host.name);
     let copy = Process::docker().args(["cp", "-", &format!("{name}:/")]);
     copy.input_file(artefacts.host()).deadline(COPY).output().await?;
-    let layout = Layout::of(kubernetes);
+    let layout = Layout::of(spec);
     let input = files(spec, kubernetes, host, hosts)?
         .into_iter()
         .map(|(path, text)| here_document(&path, &text))
@@ -86,7 +84,7 @@ fn files(
     host: &Host,
     hosts: &[Host],
 ) -> Result<Vec<(String, String)>, LabError> {
-    let (layout, release) = (Layout::of(kubernetes), &spec.release());
+    let (layout, release) = (Layout::of(spec), &spec.release());
     let unit = "/etc/systemd/system/kubelet.service";
     let needing = |text: &str| text.replace("containerd.service", spec.runtime.unit());
     let mut files = match layout {

@@ -18,6 +18,7 @@ mod balancer;
 mod client;
 mod cluster;
 mod config;
+pub(super) mod etcd_pod;
 mod faults;
 mod install;
 pub(super) mod packaged;
@@ -26,7 +27,6 @@ mod release;
 pub(super) mod rke2;
 mod runtime;
 pub(super) mod sites;
-mod stacked;
 
 pub(super) use addons::Addons;
 pub(super) use artefacts::{Artefacts, IMAGE_FUNCTIONS, make_images, need};
@@ -34,11 +34,10 @@ pub(super) use balancer::install as install_balancer;
 pub(super) use cluster::boot;
 pub(super) use config::{inventory_variables, pod_network};
 pub(super) use faults::{
-    CRASH_API_SERVER, START_ALL, START_STACKED, STOP_KUBELET, STOP_STACKED, WIPE_KUBERNETES,
-    WIPE_STACKED, expire_certificates, lend_authority,
+    CRASH_API_SERVER, START_ALL, START_ETCD_POD, STOP_ETCD_POD, STOP_KUBELET, WIPE_ETCD_POD,
+    WIPE_KUBERNETES, expire_certificates, lend_authority,
 };
 pub(super) use install::{install, load_images};
 pub use programs::need as programs;
 pub(super) use programs::{of as programs_of, of_release as programs_of_release};
 pub(super) use runtime::{LAB_RUNC, cri_dockerd};
-pub(super) use stacked::{ETCDCTL as ETCDCTL_STACKED, STATUS as STACKED_STATUS};

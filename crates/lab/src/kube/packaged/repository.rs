@@ -4,7 +4,7 @@
 use super::super::artefacts::{IMAGE_FUNCTIONS, IMAGES, MAKE, make_images};
 use super::super::install::{KUBEADM_DROP_IN, KUBEADM_UNIT};
 use super::super::{programs, runtime};
-use super::REGISTRY;
+use super::{REGISTRY, endpoint};
 use crate::process::Process;
 use crate::{LabError, Spec, cache, debian, image};
 use std::path::{Path, PathBuf};
@@ -36,8 +36,10 @@ pub(in super::super) async fn need(
     }
     let containerd = runtime::containerd(spec).await?.unwrap_or_default();
     let debian = from_debian(host_image).await?;
+    let kube_vip = endpoint::need_kube_vip().await?;
     let tag = etcd_tag(etcd).await?;
-    let inputs = releases.iter().map(|(_, programs)| programs).chain([&containerd, &debian]);
+    let inputs =
+        releases.iter().map(|(_, programs)| programs).chain([&containerd, &debian, &kube_vip]);
     let inputs: String = inputs.map(|path| path.to_string_lossy()).collect();
     let images = [STORE, IMAGES, STAND_INS].concat();
     let units: String = UNITS.iter().map(|(_, text)| *text).collect();
@@ -54,7 +56,12 @@ pub(in super::super) async fn need(
         std::fs::create_dir(&registry).map_err(LabError::file("create", &registry))?;
         for (release, programs) in &releases {
             let names = [REGISTRY, release.version, release.pause, &tag];
-            let inputs = [(&**programs, "/programs"), (etcd, "/etcd"), (&unpacked, "/packages")];
+            let inputs = [
+                (&**programs, "/programs"),
+                (etcd, "/etcd"),
+                (&unpacked, "/packages"),
+                (&kube_vip, "/kube-vip"),
+            ];
             make_images(host_image, &images, &names, &inputs, &registry).await?;
         }
         let mut pack = Process::new("sh").arg("-s").args([out, &debian, units.path(), &containerd]);

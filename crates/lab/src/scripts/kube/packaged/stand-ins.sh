@@ -1,5 +1,5 @@
-# Adds stand-ins for the images of kube-proxy and CoreDNS, which kubeadm pulls although the lab runs neither. Follows
-# make-images.sh.
+# Adds stand-ins for the images of kube-proxy and CoreDNS, which kubeadm pulls although the lab runs neither, and for
+# kube-vip, from /kube-vip. Follows make-images.sh.
 : inputs "${kubernetes-} ${registry-}"
 wanted=$(/programs/kubeadm config images list --kubernetes-version "$kubernetes" --image-repository "$registry" </dev/null)
 for one in $(echo "$wanted" | grep -E '/(kube-proxy|coredns):'); do
@@ -7,4 +7,7 @@ for one in $(echo "$wanted" | grep -E '/(kube-proxy|coredns):'); do
     layer
     image "$one" '["/bin/false"]'
 done
+put /kube-vip/kube-vip /kube-vip
+layer
+image "$registry/kube-vip:stand-in" '["/kube-vip"]' Entrypoint
 archive stand-ins

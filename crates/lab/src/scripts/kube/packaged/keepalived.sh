@@ -1,9 +1,9 @@
-# Installs keepalived and HAProxy on a control plane, and configures keepalived. The virtual address goes to the host
-# with the lowest number whose HAProxy answers.
+# Installs and starts keepalived on a control plane. The virtual address goes to the host with the lowest number whose
+# HAProxy answers.
 : inputs "${address-} ${number-} ${port-}"
 set -eu
 umask 022
-DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends keepalived haproxy </dev/null
+DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends keepalived </dev/null
 
 cat >/etc/keepalived/check-api.sh <<END
 #!/bin/sh
@@ -40,3 +40,4 @@ vrrp_instance kubernetes {
     }
 }
 END
+systemctl restart keepalived
