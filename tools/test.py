@@ -24,7 +24,8 @@ from results import Results, Row
 
 CACHE = Path(os.environ.get("RRECOVER_CACHE", Path.home() / ".cache/rrecover"))
 LOGS = Path("target/test-logs")
-# Seconds after which a job is killed and has failed. The simulation yields to the labs, and gets twice as long.
+# Seconds after which a job is killed and has failed. The simulation, which yields to the labs, and an operator's
+# week get twice as long.
 DEADLINE = 3600
 # Binaries whose tests each start a lab or an API server, and their lanes. Each such test is a job and a table row.
 LABS = dict.fromkeys(["recovery", "system_modules"], "hosts")
@@ -47,7 +48,14 @@ PRIORITY = {"other": ["nice", "-n10"], "lint": IDLE, "simulation": IDLE}
 # with many logins would therefore starve the labs next to them.
 ALONE = ("scale", "playbook_differential", "transport")
 # The tests with the most hosts or pods, or with emulated hosts.
-LARGEST = ("kubespray::", "stories::applications_", "stories::kubespray_has_hosts_", "selinux::", "rke1::a_cluster_")
+LARGEST = (
+    "kubespray::",
+    "stories::applications_",
+    "stories::kubespray_has_hosts_",
+    "selinux::",
+    "rke1::a_cluster_",
+    "week::",
+)
 # Recoveries whose hosts run a kubelet and static pods.
 WITH_PODS = ("rke2::",)
 # The tiers, each of which includes those before it.
@@ -195,7 +203,7 @@ def run(job: Job, results: Results, clock: Clock) -> str:
     clock.toggle(job)
     with log.open("wb") as file:
         priority = PRIORITY.get(job.lane, [])
-        deadline = DEADLINE * (2 if job.lane == "simulation" else 1)
+        deadline = DEADLINE * (2 if job.lane == "simulation" or " week::" in job.title else 1)
         command = ["timeout", "--foreground", str(deadline), *priority, *job.command, *job.arguments()]
         status = subprocess.call(command, stdin=subprocess.DEVNULL, stdout=file, stderr=file)
     clock.toggle(job)

@@ -11,7 +11,7 @@ apt-mark showhold";
 const ENDPOINT: &str = "kubectl -n kube-system get configmap kubeadm-config -o yaml |
     sed -n 's/^ *controlPlaneEndpoint: //p'";
 /// Asks the API as the kubelet of the host does.
-const AS_KUBELET: &str =
+pub(crate) const AS_KUBELET: &str =
     "kubectl --kubeconfig /etc/kubernetes/kubelet.conf --request-timeout=10s get node $(hostname)";
 pub(crate) const INSTALL: &str =
     "DEBIAN_FRONTEND=noninteractive apt-get install -qq --allow-change-held-packages";

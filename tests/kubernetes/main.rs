@@ -1,6 +1,6 @@
 //! Real Kubernetes clusters, really broken, looked at and changed by the real binary.
 //!
-//! `stories/` lists the tests; most other files have their steps.
+//! `stories/` and `week/` list the tests; most other files have their steps.
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
 
 #[macro_use]
@@ -82,4 +82,5 @@ mod tidied;
 mod undone;
 mod unharmed;
 mod versions;
+mod week;
 mod worst_day;

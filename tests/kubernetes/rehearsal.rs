@@ -49,7 +49,19 @@ impl Rehearsal {
     pub(crate) async fn with(tag: &str, spec: Spec) -> Self {
         let (evidence, home) = (Evidence::of(&spec), tempfile::tempdir().unwrap());
         Command::new("sh").args(["-c", BINARIES]).current_dir(&home).output().unwrap();
-        Self { follower: None, lab: boot(tag, spec).await, home, evidence }
+        let cluster = Self { follower: None, lab: boot(tag, spec).await, home, evidence };
+        if let Some(path) = cluster.become_password_path() {
+            let configuration = format!("[defaults]\nbecome_password_file = {}\n", path.display());
+            cluster.write("ansible.cfg", &configuration);
+        }
+        cluster
+    }
+
+    /// Writes a file in the operator's home, where the binary runs.
+    pub(crate) fn write(&self, name: &str, text: &str) {
+        let path = self.home.path().join(name);
+        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
+        std::fs::write(path, text).unwrap();
     }
 
     /// The inventory's control planes, then its workers.

@@ -19,7 +19,8 @@ pub(crate) struct Evidence {
 impl Evidence {
     pub(crate) fn of(spec: &Spec) -> Self {
         let distribution = match spec.layout {
-            Layout::Host | Layout::Docker if spec.plain_kubeadm => "kubeadm",
+            Layout::Host | Layout::Docker if spec.plain_kubeadm && spec.is_stacked() => "kubeadm",
+            Layout::Host | Layout::Docker if spec.plain_kubeadm => "kubeadm-external",
             // Its variables hide what the manual's inventory for kubeadm lacks, so it counts for no column.
             Layout::Host | Layout::Docker if spec.is_stacked() => "kubespray-stacked",
             Layout::Host | Layout::Docker => "kubespray",

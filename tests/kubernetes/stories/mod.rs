@@ -23,7 +23,7 @@ fn kubeadm(control_plane: usize, workers: usize) -> Spec {
 }
 
 /// kubeadm's defaults on hosts that are installed from packages, and pull their images.
-fn from_packages(control_plane: usize, workers: usize) -> Spec {
+pub(crate) fn from_packages(control_plane: usize, workers: usize) -> Spec {
     Spec { packaged: true, ..plain(control_plane, workers) }
 }
 
