@@ -21,11 +21,9 @@ pub(super) async fn quorum_is_lost(week: &mut Week<'_>) {
     week.as_admin("kubectl create configmap before-quorum-loss").await;
     if let [only] = &members[..] {
         week.backs_up();
-        week.inflict(only, Fault::StopEtcd).await.unwrap();
-        let lose = "rm -r /var/lib/etcd/member && mv /var/lib/rrecover/stopped/etcd.yaml /etc/kubernetes/manifests/";
-        week.on(only, lose).await;
+        week.inflict(only, Fault::WipeData).await.unwrap();
         eventually(week, only, 120, "test -s /var/lib/etcd/member/snap/db").await;
-        week.plays("restore-cluster-state -e backup=latest --identity backup.key");
+        week.plays("recover-control-plane -e backup=latest --identity backup.key");
     } else {
         // The survivor may not have been among the two that have acknowledged the write; a read makes it catch up.
         week.etcdctl(&members[0], "get /").await.unwrap();

@@ -85,7 +85,7 @@ async fn week(seed: usize) {
     story.end();
 }
 
-slow!(begins_on_pods);
+ci!(begins_on_pods);
 
 /// The first days, on etcd as kubeadm's documentation sets it up.
 async fn begins_on_pods() {
@@ -95,6 +95,7 @@ async fn begins_on_pods() {
         first_contact::the_cluster_is_found_and_diagnosed,
         backups::a_first_backup_is_verified_and_rehearsed,
         hosts::a_dead_etcd_host_is_replaced,
+        hosts::a_control_plane_is_replaced,
     );
     story.end();
 }
