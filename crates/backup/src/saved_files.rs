@@ -2,7 +2,7 @@
 
 use super::{Backup, Content, Identities, Manifest, Part, Store, Temporary, Trusted};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::kube::last_ran::{Record, digest};
 use rrecover_model::kube::saved::{HostArchive, SavedFiles};

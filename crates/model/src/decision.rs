@@ -357,7 +357,7 @@ pub struct Rebuilt {
     pub addresses: IndexMap<String, String>,
     /// One key of each CA in the backup, with which its certificates get that address.
     #[serde(default)]
-    pub ca_keys: Vec<crate::ca_keys::CaKey>,
+    pub ca_keys: Vec<crate::kube::ca_key::CaKey>,
 }
 
 /// The result of probing the cluster again to check that a run reached its goal.

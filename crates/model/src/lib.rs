@@ -7,7 +7,7 @@
 mod adopt;
 pub mod assess;
 pub mod backup_source;
-pub mod ca_keys;
+mod ca_keys;
 pub mod chain;
 pub mod decide;
 pub mod decision;

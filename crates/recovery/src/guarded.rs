@@ -24,7 +24,7 @@ pub(super) fn guarded(
     let mut plan =
         Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
     let distribution = plan.decision.distribution();
-    if let Some(caveat) = distribution.caveat(&plan.decision.etcd, &wanted.goal) {
+    if let Some(caveat) = distribution.caveat(plan.decision.etcd.etcd_pods(), &wanted.goal) {
         // Inserted first, because the last warnings are dropped if they do not fit on the screen.
         plan.decision.warnings.insert(0, caveat.to_owned());
     }

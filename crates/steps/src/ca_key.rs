@@ -5,7 +5,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::file_error;
 use rrecover_clients::signer::saved_file;
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::kube::last_ran::digest;
 use rrecover_model::layout::parent;
 use rrecover_ssh::{Input, files, quote};

@@ -11,7 +11,7 @@ pub use certificate::{Certificate, ip_address};
 pub use saved::saved_file;
 
 use indexmap::IndexMap;
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::layout::parent;
 use rrecover_model::script::CA;
 use rrecover_playbook::modules::host_script::HostScript;

@@ -3,6 +3,7 @@
 use super::draft::RefusalBuilder;
 use crate::decision::Remedy;
 use crate::etcd_view::EtcdView;
+use crate::kube_view::unlisted_etcd;
 use crate::words::listed;
 
 /// Refuses to recover an etcd that was not probed.
@@ -13,13 +14,13 @@ pub(super) fn is_listed(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
 
 /// Returns the diagnosis of such an etcd.
 pub(super) fn sentence(view: &EtcdView<'_>) -> Option<String> {
-    let hosts = listed(&view.unlisted_etcd()?, "and");
+    let hosts = listed(&unlisted_etcd(view)?, "and");
     Some(format!("etcd was not probed: the API servers use {hosts}, which the inventory lacks"))
 }
 
 /// Returns how to get an inventory with etcd's hosts.
 pub(super) fn advice(view: &EtcdView<'_>) -> Option<Remedy> {
-    let first = view.unlisted_etcd()?.into_iter().next()?;
+    let first = unlisted_etcd(view)?.into_iter().next()?;
     let what = "list etcd's hosts in the group `etcd`, without `etcd_deployment_type: kubeadm`, or write a new inventory";
     let host = crate::words::shell_word(&first);
     Some(Remedy::from(what).by(format!("rrecover inventory discover {host} --into FILE")))

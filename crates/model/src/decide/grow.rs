@@ -2,12 +2,12 @@
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{at_once, in_place, names as identities, signers};
-use crate::ca_keys::CaKey;
 use crate::decision::{
     EtcdDecision, EtcdOperator, JoiningMember, MemberVerdict, Remedy, WantedHost,
 };
 use crate::distribution::Topic;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
+use crate::kube::ca_key::CaKey;
 use crate::kube::decision::JoiningNode;
 use crate::paths::Deployment;
 use crate::status::{DataContent, EtcdHost, HostStatus, Reach, Unit};

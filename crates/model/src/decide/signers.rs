@@ -4,9 +4,10 @@
 
 use super::draft::DecisionBuilder;
 use super::endpoints::kube;
-use crate::ca_keys::{self, CaKey};
+use crate::ca_keys;
 use crate::decision::Remedy;
 use crate::etcd_view::{EtcdNode, EtcdView};
+use crate::kube::ca_key::CaKey;
 use crate::kube::certificates::Issuer;
 use crate::kube::decision::KubeDecision;
 use crate::kube::status::Certificate;

@@ -1,7 +1,8 @@
 //! Defines the changes that a decision makes to etcd's members.
 
 use super::{Action, EtcdPlaces, Quorum, Restore};
-use crate::ca_keys::CaKey;
+use crate::distribution::support::EtcdPods;
+use crate::kube::ca_key::CaKey;
 use crate::kube::decision::JoiningNode;
 use crate::status::{Salvaged, UnsafeSetting};
 use indexmap::IndexMap;
@@ -102,6 +103,15 @@ pub struct EtcdDecision {
 }
 
 impl EtcdDecision {
+    /// Returns where the pods are, for the support matrix.
+    pub fn etcd_pods(&self) -> EtcdPods {
+        match self.pods.iter().all(|host| self.is_stacked(host)) {
+            true if self.pods.is_empty() => EtcdPods::None,
+            true => EtcdPods::Stacked,
+            false => EtcdPods::External,
+        }
+    }
+
     /// Whether the host is a control plane whose etcd is kubeadm's static pod.
     pub(crate) fn is_stacked(&self, host: &str) -> bool {
         self.stacked_hosts.iter().any(|it| it == host)

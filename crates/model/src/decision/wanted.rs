@@ -1,8 +1,8 @@
 //! Defines the desired state of a cluster, from the inventory and the command line.
 
 use super::repair::HostRepair;
-use crate::ca_keys::CaKey;
 use crate::goal::{Goal, Removal};
+use crate::kube::ca_key::CaKey;
 use crate::kube::saved::SavedFiles;
 use crate::status::{ClusterStatus, EtcdConfig};
 pub use rrecover_base::etcd_data::SnapshotFile;

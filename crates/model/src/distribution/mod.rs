@@ -15,7 +15,7 @@ mod rke1;
 mod rke2;
 pub mod shell;
 mod strategy;
-mod support;
+pub mod support;
 #[cfg(test)]
 mod tests;
 

@@ -1,7 +1,7 @@
 //! Defines the Kubernetes part of a decision. Playbooks read [`KubeDecision`] as `cluster.kube`.
 
 use super::status::KubeHost;
-use crate::ca_keys::CaKey;
+use crate::kube::ca_key::CaKey;
 use crate::url::same_url;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};

@@ -4,6 +4,7 @@
 
 pub mod adapt;
 pub mod by_hand;
+pub mod ca_key;
 pub mod certificates;
 pub mod decision;
 pub mod edge;

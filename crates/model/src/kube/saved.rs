@@ -1,7 +1,7 @@
 //! Describes the hosts' files in the newest backup, which a diagnosis compares with and a repair restores from.
 
 use super::facts::PodManifest;
-use crate::ca_keys::CaKey;
+use crate::kube::ca_key::CaKey;
 use crate::kube::last_ran::{File, Record};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};

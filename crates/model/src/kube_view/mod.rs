@@ -4,7 +4,10 @@ mod components;
 pub(super) mod endpoint;
 #[cfg(test)]
 pub(super) mod tests;
+mod unlisted_etcd;
 mod upkeep;
+
+pub(crate) use unlisted_etcd::unlisted_etcd;
 
 use super::decision::{Baseline, Severity, WantedCluster, WantedNode};
 use super::kube::status::{ApiView, NodeView};

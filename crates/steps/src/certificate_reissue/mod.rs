@@ -13,7 +13,7 @@ use indexmap::IndexMap;
 use rrecover_clients::RELABEL;
 pub(crate) use rrecover_clients::signer::Certificates;
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_ssh::Input;
 
 pub(super) struct CertificateRenewal;

@@ -12,7 +12,7 @@ use indexmap::IndexMap;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
 use rrecover_clients::signer::Signer;
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::layout::{Layout, parent};
 use rrecover_model::script::CA;
 use rrecover_ssh::{Input, quote};

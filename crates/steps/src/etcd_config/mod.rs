@@ -25,6 +25,9 @@ pub(super) use write::{Kept, write};
 
 pub(super) struct EtcdConfig;
 
+/// Where `service.sh` keeps the manifest while etcd is stopped.
+pub(super) const STOPPED: &str = "/var/lib/rrecover/stopped/";
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("set"),
     Parameter::optional("like"),

@@ -3,8 +3,7 @@
 //! The manifest must first be moved out of the static pod manifest directory, because an edit there would restart etcd.
 
 use super::adapt::Identity;
-use super::{Change, Kept, NEVER, missing, outcome, write};
-use crate::etcd_service::STOPPED;
+use super::{Change, Kept, NEVER, STOPPED, missing, outcome, write};
 use crate::host_script::{HostScript, absolute, given};
 use crate::static_pod::set_arguments;
 use crate::{Args, Context, ModuleError, Outcome};

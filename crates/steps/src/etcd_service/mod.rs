@@ -30,9 +30,6 @@ pub(super) struct EtcdService;
 /// Shell functions that stop and start etcd; other modules use them too.
 pub(super) const SERVICE: &str = include_str!("service.sh");
 
-/// Where `service.sh` keeps the manifest while etcd is stopped.
-pub(super) const STOPPED: &str = "/var/lib/rrecover/stopped/";
-
 /// Prepares the unit for a start: resets systemd's start rate limit, and reloads the unit if it changed on disk.
 const PREPARE: &str = r#"systemctl reset-failed "$unit" 2>/dev/null
 [ "$(systemctl show -p NeedDaemonReload "$unit" 2>/dev/null)" != NeedDaemonReload=yes ] || systemctl daemon-reload"#;
@@ -73,7 +70,7 @@ impl Module for EtcdService {
         let directory = args.text("manifest_dir").ok().flatten();
         let directory = directory.as_deref().unwrap_or("(the kubelet's manifests)");
         if !is_started(args) {
-            return vec![format!("mv {directory}/etcd.yaml {STOPPED}")];
+            return vec![format!("mv {directory}/etcd.yaml {}", crate::etcd_config::STOPPED)];
         }
         let pods = restart_pods(args).ok().flatten();
         let restart = pods.map(|pods| format!("restart the kubelet, and kill {pods}"));

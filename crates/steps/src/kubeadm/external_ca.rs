@@ -14,7 +14,7 @@ use crate::{Args, Context, ModuleError, Outcome, ca_key};
 use indexmap::IndexMap;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::signer::Signer;
-use rrecover_model::ca_keys::CaKey;
+use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::url::bracketed;
 use rrecover_ssh::{Input, quote};
 

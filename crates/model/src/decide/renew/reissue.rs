@@ -3,7 +3,8 @@
 use super::super::draft::{DecisionBuilder, RefusalBuilder};
 use super::super::signers;
 use super::Ending;
-use crate::ca_keys::{self, CaKey};
+use crate::ca_keys;
+use crate::kube::ca_key::CaKey;
 use crate::kube::certificates::Issuer;
 use crate::kube::decision::Renewal;
 use crate::kube::status::{Certificate, KubeHost};

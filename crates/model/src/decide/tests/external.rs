@@ -2,9 +2,9 @@
 
 use super::lab::{Lab, three};
 use super::remove::Case;
-use crate::ca_keys::CaKey;
 use crate::decision::{Action, Diagnosis, Verdict, WantedNode};
 use crate::goal::Goal;
+use crate::kube::ca_key::CaKey;
 use crate::kube::status::{Certificate, KubeHost};
 use crate::kube_view::tests::{bare, kube, whole_api};
 use crate::paths::Deployment;

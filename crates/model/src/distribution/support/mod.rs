@@ -7,26 +7,34 @@
 mod tests;
 
 use super::Distribution;
-use crate::decision::EtcdDecision;
 use crate::goal::Goal;
 
 /// A line for each cell of a goal that has not run on the real distribution: column, operation and warning.
 const CAVEATS: &str = include_str!("caveats.tsv");
 
+/// Where kubeadm's static pods run etcd. It selects a column, and decides nothing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum EtcdPods {
+    /// No host has such a pod.
+    None,
+    /// Only control planes have one.
+    Stacked,
+    /// A host that is no control plane has one.
+    External,
+}
+
 impl Distribution {
     /// The warning for a plan whose goal has not run on this distribution itself; `None` if it has.
-    pub fn caveat(self, etcd: &EtcdDecision, goal: &Goal) -> Option<&'static str> {
-        let cell = format!("{}\t{}\t", self.column(etcd), operation(goal));
+    pub fn caveat(self, pods: EtcdPods, goal: &Goal) -> Option<&'static str> {
+        let cell = format!("{}\t{}\t", self.column(pods), operation(goal));
         CAVEATS.lines().find_map(|line| line.strip_prefix(&cell))
     }
 
     /// The name of its column, which is also the name of its page.
-    fn column(self, etcd: &EtcdDecision) -> &'static str {
+    fn column(self, pods: EtcdPods) -> &'static str {
         match self {
-            Self::Kubespray if etcd.pods.iter().any(|it| !etcd.is_stacked(it)) => {
-                "kubeadm-external"
-            }
-            Self::Kubespray if !etcd.pods.is_empty() => "kubeadm",
+            Self::Kubespray if pods == EtcdPods::External => "kubeadm-external",
+            Self::Kubespray if pods == EtcdPods::Stacked => "kubeadm",
             Self::OpenShift4 => "openshift4",
             _ => self.name(),
         }

@@ -1,7 +1,6 @@
 //! Generates the support matrix, and checks that the committed one is current.
 
-use super::operation;
-use crate::decision::EtcdDecision;
+use super::{EtcdPods, operation};
 use crate::distribution::{Distribution, Manager, Topic};
 use crate::goal::{Goal, NAMES, Removal};
 use std::fs;
@@ -16,24 +15,13 @@ const MARKER: &str = "<!-- `make matrix` writes the table below. -->\n\n";
 struct Column {
     title: &'static str,
     distribution: Distribution,
-    /// Whether etcd runs as kubeadm's static pods.
-    pods: bool,
-    /// Whether those are on the control planes.
-    stacked: bool,
+    pods: EtcdPods,
     /// Whether the tests run the distribution's real binaries, and not a stand-in.
     real: bool,
 }
 
 const fn real(title: &'static str, distribution: Distribution) -> Column {
-    Column { title, distribution, pods: false, stacked: false, real: true }
-}
-
-impl Column {
-    fn etcd(&self) -> EtcdDecision {
-        let hosts = |has: bool| Vec::from_iter(has.then(|| "host".to_owned()));
-        let (pods, stacked_hosts) = (hosts(self.pods), hosts(self.stacked));
-        EtcdDecision { pods, stacked_hosts, ..EtcdDecision::default() }
-    }
+    Column { title, distribution, pods: EtcdPods::None, real: true }
 }
 
 const fn stand_in(title: &'static str, distribution: Distribution) -> Column {
@@ -42,8 +30,8 @@ const fn stand_in(title: &'static str, distribution: Distribution) -> Column {
 
 const COLUMNS: [Column; 10] = [
     real("Kubespray", Distribution::Kubespray),
-    Column { pods: true, stacked: true, ..real("kubeadm", Distribution::Kubespray) },
-    Column { pods: true, ..real("kubeadm, external etcd", Distribution::Kubespray) },
+    Column { pods: EtcdPods::Stacked, ..real("kubeadm", Distribution::Kubespray) },
+    Column { pods: EtcdPods::External, ..real("kubeadm, external etcd", Distribution::Kubespray) },
     real("k3s", Distribution::K3s),
     real("k0s", Distribution::K0s),
     stand_in("RKE2", Distribution::Rke2),
@@ -70,7 +58,8 @@ const SEVERAL_HOSTS: Need = |on| !on.distribution.conventions().single_host;
 const NODES: Need = |on| on.distribution.conventions().group.is_none();
 const JOINING_NODES: Need = |on| NODES(on) && manager(on) == Manager::Rrecover;
 /// Members that leave without their control planes.
-const MEMBERS: Need = |on| SEVERAL_HOSTS(on) && !on.stacked && manager(on) != Manager::Operator;
+const MEMBERS: Need =
+    |on| SEVERAL_HOSTS(on) && on.pods != EtcdPods::Stacked && manager(on) != Manager::Operator;
 const JOINING_MEMBERS: Need = |on| MEMBERS(on) && manager(on) == Manager::Rrecover;
 const CERTIFICATES: Need = |on| {
     let reissued = !on.distribution.conventions().certificates.is_empty();
@@ -78,7 +67,8 @@ const CERTIFICATES: Need = |on| {
 };
 const SANDBOX: Need = |on| on.distribution.has_sandbox();
 /// etcd's binaries in `bin_dir`, under systemd.
-const ETCD_BINARIES: Need = |on| on.distribution == Distribution::Kubespray && !on.pods;
+const ETCD_BINARIES: Need =
+    |on| on.distribution == Distribution::Kubespray && on.pods == EtcdPods::None;
 const UNDO: Need = |on| (on.distribution.strategy().advice)(Topic::NoUndo).is_none();
 
 fn manager(column: &Column) -> Manager {
@@ -131,7 +121,7 @@ fn rows() -> Vec<Row> {
 
 /// The date and the ID of the newest commit at which a passed test has run the operation.
 fn evidence<'a>(row: &Row, column: &Column, results: &'a str) -> Option<(&'a str, &'a str)> {
-    let name = format!("{}/{}", column.distribution.column(&column.etcd()), row.name);
+    let name = format!("{}/{}", column.distribution.column(column.pods), row.name);
     let rows = results.lines().map(|line| line.split('\t').collect::<Vec<_>>());
     let ran = rows.filter(|cells| {
         cells[2].starts_with("passed") && cells[7].split(", ").any(|it| it == name)
@@ -159,7 +149,7 @@ fn cell(row: &Row, column: &Column, table: &str) -> Cell {
 
 /// The matrix in Markdown, and the lines of `caveats.tsv`.
 fn generate(table: &str) -> (String, String) {
-    let page = |column: &Column| column.distribution.column(&column.etcd());
+    let page = |column: &Column| column.distribution.column(column.pods);
     let titles =
         COLUMNS.each_ref().map(|column| format!("[{}]({}.md)", column.title, page(column)));
     let rule = "---|".repeat(COLUMNS.len());
@@ -232,7 +222,7 @@ fn a_goal_has_a_caveat_unless_it_ran_on_the_real_distribution() {
     for row in rows() {
         let Some(goal) = &row.goal else { continue };
         for column in &COLUMNS {
-            let caveat = column.distribution.caveat(&column.etcd(), goal);
+            let caveat = column.distribution.caveat(column.pods, goal);
             let is_real = cell(&row, column, &table) == Cell::Real;
             assert_eq!(caveat.is_none(), is_real, "{} on {}", row.name, column.title);
         }
@@ -255,6 +245,6 @@ fn a_real_undo_has_no_caveat() {
     let (table, undo) =
         (fs::read_to_string(RESULTS).unwrap(), Row { name: "undo", goal: None, need: UNDO });
     for column in COLUMNS.iter().filter(|column| cell(&undo, column, &table) == Cell::Real) {
-        assert_eq!(column.distribution.caveat(&column.etcd(), &Goal::RollBack), None);
+        assert_eq!(column.distribution.caveat(column.pods, &Goal::RollBack), None);
     }
 }
