@@ -147,7 +147,9 @@ fn argument(key: &str) -> String {
 mod tests {
     use super::*;
 
-    const MANIFEST: &str = "metadata:
+    const MANIFEST: &str = "apiVersion: v1
+kind: Pod
+metadata:
   name: etcd
   annotations:
     kubeadm.kubernetes.io/etcd.advertise-client-urls: https://10.0.0.4:2379
@@ -163,6 +165,7 @@ spec:
     - --listen-client-urls=https://127.0.0.1:2379,https://10.0.0.4:2379
     - --listen-peer-urls=https://10.0.0.4:2380
     image: etcd:3.6
+    name: etcd
 ";
 
     fn identity(name: &str, address: &str) -> Identity {
