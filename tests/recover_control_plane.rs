@@ -110,7 +110,8 @@ fn scope(etcd: &EtcdDecision, host: &str) -> Scope {
 }
 
 fn hosts(play: &Play, etcd: &EtcdDecision) -> Vec<String> {
-    let value = scope(etcd, "localhost").render_value(&play.hosts.value).unwrap();
+    let scope = scope(etcd, "localhost").extend(play.vars.clone());
+    let value = scope.render_value(&play.hosts.value).unwrap();
     let list = value.as_array().unwrap_or_else(|| panic!("{value} is no list"));
     list.iter().map(|host| host.as_str().unwrap().to_owned()).collect()
 }
@@ -263,7 +264,8 @@ fn a_member_that_does_not_come_up_is_removed_again_and_the_reason_told() {
 
 /// node3 joins as a control plane, whose member kubeadm adds. With `joined`, an earlier run has done that.
 fn joins_with_its_member(joined: bool) -> Scope {
-    let etcd = EtcdDecision { stacked: true, joining: vec![], ..decision(Action::Join) };
+    let stacked_hosts = HOSTS.map(str::to_owned).to_vec();
+    let etcd = EtcdDecision { stacked_hosts, joining: vec![], ..decision(Action::Join) };
     let joining = JoiningNode {
         host: "node3".into(),
         node: "node3".into(),
