@@ -106,7 +106,7 @@
       etcd_service:
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ inventory_hostname in cluster.etcd.pods }}"
 
     - name: Reload systemd
       systemd:

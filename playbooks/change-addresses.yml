@@ -32,7 +32,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ inventory_hostname in cluster.etcd.pods }}"
       when: inventory_hostname in cluster.etcd.start
 
     - name: Wait for quorum

@@ -80,7 +80,7 @@
           etcd_service:
             state: stopped
             unit: "{{ unit }}"
-            static_pod: "{{ is_pod }}"
+            stacked: "{{ is_pod }}"
           when: not started
           destructive: true
           undo: systemctl enable --now {{ unit }}, or put the manifest back from /var/lib/rrecover/stopped
@@ -117,7 +117,7 @@
             - name: Write its unit and configuration
               etcd_config:
                 shown_as: "{{ members_file }}"
-                static_pod: "{{ is_pod or omit }}"
+                stacked: "{{ is_pod or omit }}"
                 like: "{{ cluster.etcd.coordinator }}"
                 name: "{{ me.name }}"
                 peer_url: "{{ me.peer_url }}"
@@ -352,7 +352,7 @@
         listen_address: "{{ ip | default(omit) }}"
         coordinator: "{{ cluster.etcd.coordinator }}"
         members: "{{ cluster.etcd.promised }}"
-        static_pod: "{{ is_pod or omit }}"
+        stacked: "{{ is_pod or omit }}"
       when: not started
 
     - name: Join
@@ -392,7 +392,7 @@
           etcd_service:
             state: started
             unit: "{{ unit }}"
-            static_pod: "{{ is_pod }}"
+            stacked: "{{ is_pod }}"
           vars: {rr_detail: true}
 
         - name: Wait until it has caught up, then make it a voter
@@ -425,7 +425,7 @@
           etcd_service:
             state: stopped
             unit: "{{ unit }}"
-            static_pod: "{{ is_pod }}"
+            stacked: "{{ is_pod }}"
           when: back.withdrawn
           destructive: true
           undo: none; the next run starts it again

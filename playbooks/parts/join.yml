@@ -131,7 +131,7 @@
         peer_url: "{{ peer_url }}"
         coordinator: "{{ cluster.etcd.coordinator }}"
         members: "{{ cluster.etcd.promised }}"
-        static_pod: true
+        stacked: true
       when: adds_member
 
     # A host that has joined looks like a node, but the steps below may still be missing.
@@ -189,7 +189,7 @@
                 - name: Stop etcd
                   etcd_service:
                     state: stopped
-                    static_pod: true
+                    stacked: true
                   destructive: true
                   undo: none; the next run starts it again
 

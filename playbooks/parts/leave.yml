@@ -118,7 +118,7 @@
       etcd_service:
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
       destructive: true
       undo: systemctl enable --now {{ cluster.layout[inventory_hostname].unit }}, or put the manifest back from /var/lib/rrecover/stopped

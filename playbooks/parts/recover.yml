@@ -53,7 +53,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
 
     # If there is no quorum by then, the next round finds out why and decides again.
     - name: Wait for quorum
@@ -238,7 +238,7 @@
       etcd_service:
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # Without quorum it has no request to finish.
         grace: "{{ 0 if cluster.etcd.restore and not cluster.etcd.quorum.present else omit }}"
@@ -308,7 +308,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ omit if cluster.etcd.operator else inventory_hostname in cluster.etcd.pods }}"
         manifest_dir: "{{ place.manifest_dir | default(omit, true) }}"
         # As kubeadm/restart.yml does on the other hosts.
         restart_pods: >-

@@ -28,7 +28,7 @@
       etcd_service:
         state: started
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
-        static_pod: "{{ inventory_hostname in cluster.etcd.pods }}"
+        stacked: "{{ inventory_hostname in cluster.etcd.pods }}"
       register: service
 
     - name: Wait until all expected members are healthy

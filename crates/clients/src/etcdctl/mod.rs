@@ -49,7 +49,7 @@ pub const BIN_DIR: Parameter = Parameter::optional("bin_dir");
 pub const MANIFEST_DIR: Parameter = Parameter::optional("manifest_dir");
 
 /// Whether the host's etcd is a static pod with kubeadm's manifest, which a new host does not show.
-pub const STATIC_POD: Parameter = Parameter::optional("static_pod").or(&["stacked"]);
+pub const STATIC_POD: Parameter = Parameter::optional("stacked");
 
 /// Where Kubespray puts certificates.
 pub const DEFAULT_CERT_DIR: &str = "/etc/ssl/etcd/ssl";

@@ -181,7 +181,7 @@ impl Stacked {
         let text = format!("    - --listen-peer-urls={listens}\n");
         std::fs::write(manifests.join("etcd.yaml"), text).unwrap();
         let mut args = self.bench.args(url);
-        args["static_pod"] = json!(true);
+        args["stacked"] = json!(true);
         task(&self.context, "etcd_address", args).await
     }
 }

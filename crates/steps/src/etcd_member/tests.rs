@@ -188,7 +188,7 @@ async fn a_kubelet_gets_more_time_to_start_the_pod() {
     let manifest = "spec:\n  containers:\n  - command:\n    - etcd\n    \
         - --advertise-client-urls=https://198.51.100.9:2379\n    image: etcd:9.9.9-0\n";
     std::fs::write(directory.path().join("etcd.yaml"), manifest).unwrap();
-    let Value::Object(args) = json!({"static_pod": true, "manifest_dir": directory.path()}) else {
+    let Value::Object(args) = json!({"stacked": true, "manifest_dir": directory.path()}) else {
         panic!("arguments are a map")
     };
     let context = context("node1", directory.path());

@@ -15,7 +15,7 @@ async fn a_manifest_in_another_place_goes_where_the_plan_says() {
     let (manifests, state) = (directory.path().join("manifests"), directory.path().join("state"));
     std::fs::create_dir(&manifests).unwrap();
     std::fs::write(manifests.join("etcd.yaml"), MANIFEST).unwrap();
-    let args = json!({"state": "stopped", "static_pod": true, "manifest_dir": manifests});
+    let args = json!({"state": "stopped", "stacked": true, "manifest_dir": manifests});
     let module = crate::modules::find("etcd_service").unwrap();
     let plan = module.preview(&Args(args.as_object().unwrap().clone()));
     let [_, from, to] = plan[0].split(' ').collect::<Vec<_>>()[..] else { panic!("{plan:?}") };
@@ -35,7 +35,7 @@ async fn a_manifest_in_another_place_goes_where_the_plan_says() {
 fn a_plan_that_knows_no_directory_names_none() {
     let module = crate::modules::find("etcd_service").unwrap();
     for state in ["started", "stopped"] {
-        let args = json!({"state": state, "static_pod": true});
+        let args = json!({"state": state, "stacked": true});
         let plan = module.preview(&Args(args.as_object().unwrap().clone())).concat();
         assert!(plan.contains("(the kubelet's manifests)"), "{plan}");
     }
