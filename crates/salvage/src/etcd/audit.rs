@@ -2,6 +2,9 @@
 //!
 //! This needs no revisions, so it works where a replay cannot. Kubernetes writes a key only if it is still at the
 //! revision that was read, and of all writes that name the same revision, the first one wins.
+//!
+//! A record is no proof of its revision, nor that its write succeeded. An etcd that starts on a torn commit applies
+//! entries again, with other revisions and other results.
 
 use super::log::{Entry, Log};
 use super::replay::Conditions;
@@ -19,8 +22,14 @@ pub(super) struct Trace {
     pub(super) last: Option<RecordId>,
     /// A write that names this revision, or an earlier one, fails.
     passed: i64,
+    /// The highest revision that its writes have named so far.
+    named: i64,
+    /// Whether its writes so far show that it exists, whichever of them succeeded.
+    exists: bool,
     /// Whether an entry writes the record that the audit started with.
     pub(super) is_logged: bool,
+    /// The revision that the condition of that entry names, or 0 if it names none; `None` without a condition.
+    pub(super) expected: Option<i64>,
     /// Whether the log has deleted it.
     pub(super) is_deleted: bool,
     /// Whether a write followed whose condition could not be evaluated.
@@ -39,6 +48,14 @@ enum Condition {
 }
 
 impl Condition {
+    fn expected(self) -> Option<i64> {
+        match self {
+            Self::Always => None,
+            Self::At(revision) => Some(revision),
+            Self::Unknown => Some(0),
+        }
+    }
+
     fn of(txn: &Txn, write: &Op) -> Self {
         let is_plain = |ops: &[super::request::Operation], is_success: bool| {
             ops.iter().flat_map(|it| &it.op).all(|op| match op {
@@ -75,6 +92,8 @@ pub(super) struct Audit {
     /// The leases at the end of the log.
     pub(super) conditions: Conditions,
     revoked: HashSet<i64>,
+    /// The highest revision that the writes of any key have named so far. Every later write gets a higher one.
+    named: i64,
 }
 
 impl Audit {
@@ -87,7 +106,7 @@ impl Audit {
     ) -> io::Result<Self> {
         let traces = table.iter().map(|last| Trace::at(store, *last)).collect();
         let conditions = Conditions::of(store, buckets, table);
-        let mut audit = Self { traces, conditions, revoked: HashSet::new() };
+        let mut audit = Self { traces, conditions, revoked: HashSet::new(), named: 0 };
         for index in log.indexes() {
             let entry = log.entry(store, index)?;
             audit.apply(store, &entry, table);
@@ -102,6 +121,7 @@ impl Audit {
         if let Some((lease, keys)) = self.conditions.apply(&entry.request) {
             self.revoked.insert(lease);
             for key in keys {
+                self.traces[key].exists = false;
                 if self.traces[key].last.is_some_and(|id| store.records[id].lease == lease) {
                     self.write(key, Condition::Always, None);
                 }
@@ -120,6 +140,9 @@ impl Audit {
         for write in writes {
             let condition =
                 if may_lack_lease { Condition::Unknown } else { Condition::of(txn, write) };
+            if let Condition::At(revision) = condition {
+                self.named = self.named.max(revision);
+            }
             match write {
                 _ if lacks_lease && !matches!(condition, Condition::Unknown) => {}
                 Op::Put(put) => {
@@ -127,10 +150,14 @@ impl Audit {
                     let (key, own) = (record.key, table[record.key]);
                     let is_new = self.traces[key].last.is_none() && !self.traces[key].is_deleted;
                     self.conditions.attach(&record);
-                    if !self.traces[key].is_logged
+                    if self.traces[key].may_succeed(condition, record.lease == 0)
+                        && !self.traces[key].is_logged
                         && own.is_some_and(|id| store.records[id].digest == record.digest)
                     {
-                        self.traces[key] = Trace { is_logged: true, ..Trace::at(store, own) };
+                        let found = Trace::at(store, own);
+                        let passed = found.passed.min(self.named);
+                        let expected = condition.expected();
+                        self.traces[key] = Trace { is_logged: true, passed, expected, ..found };
                     } else if self.write(key, condition, Some(store.records.len())) {
                         self.traces[key].is_guess = is_new
                             && matches!(condition, Condition::At(at) if at > 0 || record.lease != 0);
@@ -139,6 +166,7 @@ impl Audit {
                 }
                 Op::Delete(range) => {
                     for key in store.range(&range.key, &range.end) {
+                        self.traces[key].may_succeed(condition, false);
                         self.write(key, condition, None);
                     }
                 }
@@ -173,5 +201,21 @@ impl Trace {
     fn at(store: &Store, last: Option<RecordId>) -> Self {
         let passed = last.map_or(0, |id| store.records[id].revision.main - 1);
         Self { last, passed, ..Self::default() }
+    }
+
+    /// Notes a write, and returns false if an earlier one has won against it. `stays` is whether it is a put without a
+    /// lease.
+    fn may_succeed(&mut self, condition: Condition, stays: bool) -> bool {
+        let Self { named, exists, .. } = *self;
+        self.exists =
+            stays && (exists || matches!(condition, Condition::Always | Condition::At(0)));
+        match condition {
+            Condition::At(0) => !exists,
+            Condition::At(revision) => {
+                self.named = named.max(revision);
+                revision > named
+            }
+            Condition::Always | Condition::Unknown => true,
+        }
     }
 }

@@ -28,6 +28,9 @@ struct Evidence<'a> {
     doubted: i64,
     /// The revision after which the log has every write.
     covered: i64,
+    /// The revision up to which an outdated page may hide a write that the log does not have. etcd can start on such a
+    /// page, and then lets writes succeed that had failed.
+    outdated: i64,
     /// Whether the log's last entry is the cluster's last write, and its entries can be taken at their word.
     is_log_complete: bool,
     /// The keys that the database has deleted after the log's last readable entry.
@@ -119,10 +122,12 @@ impl<'a> Evidence<'a> {
             _ => 0,
         };
         let doubted = tree.holes.iter().map(hides).max().unwrap_or_default();
+        let stale = tree.holes.iter().filter(|hole| hole.is_stale && hole.from <= covered);
+        let outdated = stale.map(|hole| hole.to.min(covered)).max().unwrap_or_default();
         let logged = records.iter().filter(|it| log.has(it)).map(|it| it.revision).max();
         let later = records.iter().filter(|it| is_ahead && Some(it.revision) > logged);
         let deleted_later = later.filter(|it| it.is_deletion).map(|it| it.key).collect();
-        Ok(Self { log, tree, reached, doubted, covered, is_log_complete, deleted_later })
+        Ok(Self { log, tree, reached, doubted, covered, outdated, is_log_complete, deleted_later })
     }
 
     /// Returns the newest usable record of each key, and whether the key has a newer one that is damaged.
@@ -165,7 +170,8 @@ impl<'a> Evidence<'a> {
     /// Whether no write can have followed a record that the log does not change.
     fn is_certain(&self, store: &Store, id: RecordId, trace: &Trace) -> bool {
         let Record { revision: Revision { main, .. }, quality, .. } = store.records[id];
-        if !self.is_log_complete || trace.is_unsure {
+        let may_have_failed = trace.expected.is_some_and(|revision| revision < self.outdated);
+        if !self.is_log_complete || trace.is_unsure || may_have_failed {
             return false;
         }
         if main >= self.covered {

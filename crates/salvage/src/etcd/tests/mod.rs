@@ -2,6 +2,7 @@
 
 mod damage;
 mod history;
+mod restarted;
 mod server;
 
 use self::damage::{KINDS, LAST_COMMIT, damaged};
