@@ -57,7 +57,7 @@ const REGISTRIES: &[&str] = &[
     "crates/recovery/src/catalog/variables.yml",
     "crates/steps/src/lib.rs",
     "crates/steps/src/modules.rs",
-    "src/cli/lab.rs",
+    "src/cli/lab",
     "src/old_paths.rs",
 ];
 

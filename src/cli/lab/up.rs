@@ -1,77 +1,13 @@
-//! `rrecover lab`: manages a throw-away cluster of real hosts on this machine.
+//! `rrecover lab up`: turns the options into a lab.
 
-use clap::{Args, Subcommand, ValueEnum};
+use super::Which;
+use clap::{Args, ValueEnum};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_lab::{
-    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Fault, Kubernetes,
-    KubernetesRelease, KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec,
-    render_status,
+    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Kubernetes, KubernetesRelease,
+    KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec, render_status,
 };
 use std::path::PathBuf;
-
-/// Run a throw-away cluster of real hosts on this machine, to practise on
-#[derive(Debug, Args)]
-pub struct LabArgs {
-    /// What to do.
-    #[command(subcommand)]
-    pub command: LabCommand,
-}
-
-/// Which lab is meant.
-#[derive(Debug, Args)]
-pub struct Which {
-    /// The lab's name
-    #[arg(long, default_value = "lab")]
-    pub name: String,
-}
-
-/// What can be done with a lab.
-#[derive(Debug, Subcommand)]
-pub enum LabCommand {
-    /// Start a cluster: hosts with systemd, OpenSSH and etcd as Kubespray installs it, behind a
-    /// bastion, with Kubernetes on request
-    Up(UpArgs),
-    /// Break a host, or repair it
-    Break {
-        /// The lab
-        #[command(flatten)]
-        which: Which,
-        /// The host
-        host: String,
-        /// The fault to inject, or the repair
-        #[arg(long, value_enum)]
-        how: Fault,
-    },
-    /// Add a new, empty host
-    Add {
-        /// The lab
-        #[command(flatten)]
-        which: Which,
-    },
-    /// Show the state of every host
-    Status {
-        /// The lab
-        #[command(flatten)]
-        which: Which,
-    },
-    /// Run a script on a host as root, through Docker instead of SSH
-    Exec {
-        /// The lab
-        #[command(flatten)]
-        which: Which,
-        /// The host
-        host: String,
-        /// The script; several words are joined with spaces
-        #[arg(last = true, required = true)]
-        script: Vec<String>,
-    },
-    /// Delete the lab: its hosts, disks, network and files
-    Down {
-        /// The lab
-        #[command(flatten)]
-        which: Which,
-    },
-}
 
 /// What runs on the hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -324,60 +260,23 @@ impl UpArgs {
     }
 }
 
-/// Runs `rrecover lab …` and gives what goes to standard output.
-pub async fn run(args: LabArgs) -> Result<String, Failure> {
-    match args.command {
-        LabCommand::Up(up) => {
-            let chosen = up.etcd_version.is_some()
-                || up.kube.kubernetes.is_some()
-                || up.kube.release().is_some();
-            let sites = up.kube.site.clone();
-            if !sites.is_empty() && (!up.kube.plain_kubeadm || up.kube.packaged) {
-                return Err(Failure::new(Kind::Usage, "`--site` needs `--flavour kubeadm`"));
-            }
-            let spec = up.spec()?;
-            let spec = if chosen { spec } else { spec.as_can_be_had().await };
-            let access = spec.choices.access;
-            let mut lab = Lab::up(spec).await?;
-            let text = booted(&lab, access).await?;
-            if !sites.is_empty() {
-                lab.apply_sites(&sites.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-            }
-            Ok(text)
-        }
-        LabCommand::Break { which, host, how } => {
-            let mut lab = Lab::open(&which.name).await?;
-            lab.inflict(&host, how).await?;
-            Ok(render_status(&[lab.host_status(&host).await?]))
-        }
-        LabCommand::Add { which } => {
-            let mut lab = Lab::open(&which.name).await?;
-            let host = lab.add().await?;
-            Ok(render_status(&[lab.host_status(&host).await?]))
-        }
-        LabCommand::Status { which } => {
-            Ok(render_status(&Lab::open(&which.name).await?.status().await?))
-        }
-        LabCommand::Exec { which, host, script } => {
-            exec(&Lab::open(&which.name).await?, &host, &script.join(" ")).await
-        }
-        LabCommand::Down { which } => {
-            let existed = Lab::remove(&which.name).await?;
-            let said = if existed { "was deleted" } else { "does not exist" };
-            Ok(format!("lab `{}` {said}\n", which.name))
-        }
+/// Starts the lab, and says how to use it.
+pub(super) async fn run(up: UpArgs) -> Result<String, Failure> {
+    let chosen =
+        up.etcd_version.is_some() || up.kube.kubernetes.is_some() || up.kube.release().is_some();
+    let sites = up.kube.site.clone();
+    if !sites.is_empty() && (!up.kube.plain_kubeadm || up.kube.packaged) {
+        return Err(Failure::new(Kind::Usage, "`--site` needs `--flavour kubeadm`"));
     }
-}
-
-async fn exec(lab: &Lab, host: &str, script: &str) -> Result<String, Failure> {
-    let finished = lab.run(host, script).await?;
-    if finished.success() {
-        return Ok(finished.stdout);
+    let spec = up.spec()?;
+    let spec = if chosen { spec } else { spec.as_can_be_had().await };
+    let access = spec.choices.access;
+    let mut lab = Lab::up(spec).await?;
+    let text = booted(&lab, access).await?;
+    if !sites.is_empty() {
+        lab.apply_sites(&sites.iter().map(String::as_str).collect::<Vec<_>>()).await?;
     }
-    let message = format!("the script failed on `{host}` with {}", finished.status);
-    let said = [finished.stdout.trim(), finished.stderr.trim()];
-    let said = said.into_iter().filter(|text| !text.is_empty());
-    Err(said.fold(Failure::new(Kind::HostFailed, message), Failure::cause))
+    Ok(text)
 }
 
 /// How the new lab is, and how to use it.
@@ -401,6 +300,7 @@ async fn booted(lab: &Lab, access: Access) -> Result<String, LabError> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::{LabArgs, LabCommand};
     use super::*;
     use clap::Parser;
 
