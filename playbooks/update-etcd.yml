@@ -20,21 +20,21 @@
     units: >-
       {{ [etcd_unit | default('etcd')] + (['etcd-events'] if etcd_events_cluster_enabled | default(false) | bool else []) }}
   tasks:
+    - name: Read the layout
+      host_layout:
+      register: this_host
+
     - name: Stop if etcd is in an image
       fail:
         msg: >-
-          etcd runs in a container here: update it with
-          {{ '`kubeadm upgrade`' if etcd_deployment_type == 'kubeadm' else "its installer, such as Kubespray's upgrade-cluster.yml" }}.
+          No systemd unit runs etcd's binary on this host. If a container does, update it with
+          {{ '`kubeadm upgrade`' if etcd_deployment_type == 'kubeadm' else "its installer, such as Kubespray's upgrade-cluster.yml, or change the image in its manifest" }}.
           Nothing was changed.
-      when: etcd_deployment_type | default('host') != 'host'
+      when: etcd_deployment_type | default('host') != 'host' or this_host.layout.in_container or not this_host.layout.settings
 
     - name: Wait until all members are healthy
       etcd_health:
         deadline: 60
-
-    - name: Read the layout
-      host_layout:
-      register: this_host
 
     - name: Check the installed version
       command: "{{ programs }}/etcd --version"

@@ -81,7 +81,9 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
         node.label(),
         others.join(", and ")
     );
-    Some(Remedy::from(what).by("rrecover play update-etcd -e etcd_programs=DIRECTORY"))
+    let remedy = Remedy::from(what);
+    let update = "rrecover play update-etcd -e etcd_programs=DIRECTORY";
+    Some(if view.has_pod(node) { remedy } else { remedy.by(update) })
 }
 
 /// Names a member of a database. etcd 3.5 may store a member without its name.

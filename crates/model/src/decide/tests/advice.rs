@@ -272,6 +272,11 @@ fn what_is_due_soon_is_no_all_clear() {
     let other = next(|etcd| etcd.stored_members = Some(stored(0x77, false)));
     assert!(other.contains("the database on node2 has etcd119 (77), which was removed"), "{other}");
     assert!(other.ends_with("`rrecover play update-etcd -e etcd_programs=DIRECTORY`"), "{other}");
+    let in_pod = next(|etcd| {
+        etcd.deployment = Some(crate::paths::Deployment::Kubeadm);
+        etcd.stored_members = Some(stored(0x77, false));
+    });
+    assert!(in_pod.ends_with("3.5.26 repairs the list at its first start"), "{in_pod}");
     let refused = next(|etcd| etcd.stored_members = Some(stored(0xe3, true)));
     assert!(
         refused.contains("replace the member on node2: its database wrongly lists etcd227"),
