@@ -47,6 +47,7 @@ mod bootstrapped;
 mod crashed;
 mod diagnosed;
 mod external_ca;
+mod external_etcd;
 mod faults;
 mod followed;
 mod from_packages;

@@ -1,7 +1,8 @@
-//! `change-addresses`: control planes with etcd, and a worker, get other addresses while the cluster runs.
+//! `change-addresses`: control planes, etcd's members and a worker get other addresses while the cluster runs.
 
 use crate::cut_off::{Operator, kill_at};
 use crate::rehearsal::{Ran, Rehearsal};
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::process::Command;
 
@@ -64,7 +65,7 @@ impl<'a> Moving<'a> {
             "cp -r {from}/inventory {from}/known_hosts {to}/\n\
              sed -i 's#{from}/known_hosts#{to}/known_hosts#' {to}/inventory/group_vars/all/all.yml\n"
         );
-        for host in cluster.node_names() {
+        for host in hosts(cluster) {
             let (old, new) = addresses(cluster, host);
             cluster.on(host, &format!("ip address add {new}/24 dev eth0")).await;
             script += &format!(
@@ -86,7 +87,7 @@ impl<'a> Moving<'a> {
 
     /// Takes the old addresses off the hosts. The kernel drops the second address of a network with the first.
     pub(crate) async fn take_off(&self) {
-        for host in self.cluster.node_names() {
+        for host in hosts(self.cluster) {
             let (old, new) = addresses(self.cluster, host);
             let script = format!(
                 "gateway=$(ip route | sed -n 's/^default via //p')
@@ -101,17 +102,17 @@ impl<'a> Moving<'a> {
     /// Fails where a host or the cluster still names an old address.
     async fn assert_moved(&self) {
         let cluster = self.cluster;
-        let members = cluster.etcdctl("node1", "member list").await.unwrap();
+        let members = cluster.etcdctl(&cluster.members()[0], "member list").await.unwrap();
         let nodes = cluster.kubectl("node1", "get nodes -o wide").await.unwrap();
         let maps = "get configmaps,endpoints -A -o yaml";
         let maps = cluster.kubectl("node1", maps).await.unwrap();
         let agent = "-n kube-system exec daemonset/agent -- /bin/busybox env";
         let agent = cluster.kubectl("node1", agent).await.unwrap();
         let mut named = vec![members.clone(), nodes.clone(), maps, agent];
-        for host in cluster.node_names() {
+        for host in hosts(cluster) {
             named.push(cluster.on(host, NAMED).await);
         }
-        for host in cluster.node_names() {
+        for host in hosts(cluster) {
             let (old, new) = addresses(cluster, host);
             for text in &named {
                 let is_old = |line: &&str| {
@@ -120,12 +121,9 @@ impl<'a> Moving<'a> {
                 let lines: Vec<&str> = text.lines().filter(is_old).collect();
                 assert!(lines.is_empty(), "{host} is still {old}: {lines:#?}");
             }
-            assert!(nodes.contains(&new), "{nodes}");
-            assert!(
-                cluster.groups().kube_node.iter().any(|it| it == host)
-                    || members.contains(&format!("https://{new}:2380")),
-                "{members}"
-            );
+            assert_eq!(nodes.contains(&new), cluster.node_names().contains(&host), "{nodes}");
+            let is_member = cluster.members().iter().any(|it| it == host);
+            assert_eq!(members.contains(&format!("https://{new}:2380")), is_member, "{members}");
         }
     }
 
@@ -136,8 +134,10 @@ impl<'a> Moving<'a> {
         let [middle, last] =
             [&control_planes[control_planes.len() / 2], control_planes.last().unwrap()];
         cluster.wait_ready(&cluster.node_names()).await.unwrap();
+        for host in cluster.members() {
+            cluster.etcdctl(&host, "endpoint health").await.unwrap();
+        }
         for host in control_planes {
-            cluster.etcdctl(host, "endpoint health").await.unwrap();
             cluster.on(host, "kubectl get --raw /readyz").await;
         }
         let word = "get secret kept -o jsonpath='{.data.word}'";
@@ -154,6 +154,12 @@ impl<'a> Moving<'a> {
         cluster.kubectl("node1", wait).await.unwrap();
         assert_eq!(cluster.kubectl(last, "logs caller").await.unwrap().trim(), "reached");
     }
+}
+
+/// The nodes, and the hosts that only have etcd.
+fn hosts(cluster: &Rehearsal) -> BTreeSet<&str> {
+    let members = cluster.groups().etcd.iter().map(String::as_str);
+    members.chain(cluster.node_names()).collect()
 }
 
 /// The address that a host has in the lab, and another one that Docker gives to nobody.

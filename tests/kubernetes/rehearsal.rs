@@ -70,6 +70,12 @@ impl Rehearsal {
         groups.kube_control_plane.iter().chain(&groups.kube_node).map(String::as_str).collect()
     }
 
+    /// The hosts of etcd's members. Without a group `etcd`, it is stacked.
+    pub(crate) fn members(&self) -> Vec<String> {
+        let groups = self.groups();
+        if groups.etcd.is_empty() { &groups.kube_control_plane } else { &groups.etcd }.clone()
+    }
+
     /// The inventory's first worker, or else its first control plane: hosts that joined later lack the tests' image.
     pub(crate) fn worker(&self) -> String {
         let groups = self.groups();

@@ -3,6 +3,7 @@
 
 use crate::cut_off::run_directories;
 use rrecover::lab::{Layout, Spec};
+use rrecover_lab::Topology;
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -20,7 +21,9 @@ impl Evidence {
     pub(crate) fn of(spec: &Spec) -> Self {
         let distribution = match spec.layout {
             Layout::Host | Layout::Docker if spec.plain_kubeadm && spec.is_stacked() => "kubeadm",
-            Layout::Host | Layout::Docker if spec.plain_kubeadm => "kubeadm-external",
+            Layout::Host if spec.choices.topology == Topology::Pods => "kubeadm-external",
+            // The column is about etcd's pods.
+            Layout::Host | Layout::Docker if spec.plain_kubeadm => "kubeadm-units",
             // Its variables hide what the manual's inventory for kubeadm lacks, so it counts for no column.
             Layout::Host | Layout::Docker if spec.is_stacked() => "kubespray-stacked",
             Layout::Host | Layout::Docker => "kubespray",

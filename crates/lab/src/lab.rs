@@ -100,14 +100,14 @@ impl Lab {
 
     /// Runs `etcdctl ARGUMENTS` on a member, against its own endpoint; in its container where etcd is a pod.
     pub async fn etcdctl(&self, host: &str, arguments: &str) -> Result<String, LabError> {
-        let settings = self.etcdctl_function(self.host(host)?);
+        let settings = self.etcdctl_function();
         self.exec(host, &format!("{settings}etcdctl {arguments}")).await
     }
 
     /// The script that defines `etcdctl` on a member.
-    pub(super) fn etcdctl_function(&self, host: &Host) -> String {
+    pub(super) fn etcdctl_function(&self) -> String {
         match &self.state.spec {
-            spec if spec.has_etcd_pods() => kube::etcd_pod::etcdctl(spec, host),
+            spec if spec.has_etcd_pods() => kube::etcd_pod::etcdctl(spec),
             spec if spec.packaged => kube::packaged::etcd::ETCDCTL.to_owned(),
             spec if spec.runs_rke() => rke1::ETCDCTL.to_owned(),
             _ => ETCDCTL.to_owned(),

@@ -80,10 +80,10 @@ impl Lab {
             return rke1::STATUS.to_owned();
         }
         let etcd = if self.state.spec.has_etcd_pods() {
-            kube::etcd_pod::status(&self.state.spec, host)
+            kube::etcd_pod::status(&self.state.spec)
         } else {
             let health = "etcdctl --dial-timeout=3s --command-timeout=5s endpoint health";
-            let function = self.etcdctl_function(host);
+            let function = self.etcdctl_function();
             format!("unit etcd; ({function}{health}) >/dev/null 2>&1 && echo healthy\n")
         };
         let kubernetes = if self.state.spec.kubernetes.is_some() {

@@ -4,12 +4,13 @@ mod small;
 
 use crate::versions;
 use crate::{
-    authority, balanced, bootstrapped, diagnosed, followed, from_packages, handed_over, killed,
-    misfit, moved, networked, packaged, recovered, removed, renewed, repaired, sandbox, scaled,
-    sites, stacked, worst_day,
+    authority, balanced, bootstrapped, diagnosed, external_etcd, followed, from_packages,
+    handed_over, killed, maintained, misfit, moved, networked, packaged, recovered, removed,
+    renewed, repaired, sandbox, scaled, sites, stacked, tidied, undone, worst_day,
 };
 use rrecover::lab::KubernetesRelease::{V1_29, V1_31, V1_33, V1_36};
 use rrecover::lab::{DataDirectory, Kubernetes, Runtime, Spec};
+use rrecover_lab::{Choices, Topology};
 
 /// kubeadm's defaults, with the manual's inventory of names and addresses.
 fn plain(control_plane: usize, workers: usize) -> Spec {
@@ -25,6 +26,12 @@ fn kubeadm(control_plane: usize, workers: usize) -> Spec {
 /// kubeadm's defaults on hosts that are installed from packages, and pull their images.
 pub(crate) fn from_packages(control_plane: usize, workers: usize) -> Spec {
     Spec { packaged: true, ..plain(control_plane, workers) }
+}
+
+/// A control plane, a worker, and three etcd hosts as kubeadm's documentation sets them up.
+fn external_pods() -> Spec {
+    let choices = Choices { topology: Topology::Pods, ..Choices::default() };
+    versions::between(V1_29, V1_36, from_packages(1, 1).with_choices(choices))
 }
 
 /// Kubespray's layout and inventory, with an etcd member under systemd on each control plane.
@@ -73,6 +80,23 @@ story!(slow kubeadm_from_packages_hands_its_virtual_address_over:
     handed_over::the_only_holder_is_not_removed,
     handed_over::a_host_behind_a_firewall_does_not_hold_the_address,
     handed_over::the_new_host_takes_over,
+);
+
+story!(slow kubeadm_with_external_etcd_is_maintained: external_pods() =>
+    maintained::the_cluster_is_ready_for_an_upgrade,
+    renewed::only_a_known_node_gets_its_certificate,
+    external_etcd::a_members_file_comes_from_the_backup,
+    external_etcd::a_wrong_peer_url_is_repaired,
+    external_etcd::the_binaries_of_a_pod_are_not_updated,
+    undone::after_the_undo_of_a_rollback_every_object_is_as_before,
+    tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
+    external_etcd::a_full_database_gets_a_higher_quota,
+    external_etcd::a_second_control_plane_joins_and_becomes_the_first,
+);
+
+story!(slow kubeadm_with_external_etcd_gets_a_new_ca_and_moves: external_pods() =>
+    authority::the_authority_is_replaced_and_pods_keep_running,
+    moved::all_hosts_move_to_new_addresses,
 );
 
 story!(slow kubeadm_has_three_control_planes: kubeadm(3, 0) =>

@@ -1,15 +1,12 @@
 //! Stories with one control plane, or two and no worker. They mostly wait, so the runner starts several at a time.
 
-use super::{from_packages, kubeadm, kubespray, with_load_balancer};
-use crate::versions;
+use super::{kubeadm, kubespray, with_load_balancer};
 use crate::{
     application, authority, bootstrapped, crashed, external_ca, faults, followed, grown, killed,
     like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port,
     owners, renewed, salvaged, sandbox, scheduled, stacked, tidied, undone, unharmed,
 };
-use rrecover::lab::KubernetesRelease::{V1_29, V1_36};
 use rrecover::lab::Spec;
-use rrecover_lab::{Choices, Topology};
 
 story!(slow kubeadm_gets_objects_back: kubeadm(1, 0) =>
     sandbox::the_cluster_gets_encryption_and_a_shop,
@@ -55,17 +52,6 @@ story!(slow kubeadm_is_rolled_back: kubeadm(1, 1) =>
 );
 
 story!(slow kubeadm_gets_a_new_ca_and_moves: kubeadm(1, 1) =>
-    authority::the_authority_is_replaced_and_pods_keep_running,
-    moved::all_hosts_move_to_new_addresses,
-);
-
-// The operations that an operator's week lacks.
-story!(slow kubeadm_with_an_etcd_unit_is_maintained: versions::between(V1_29, V1_36, from_packages(1, 1))
-    .with_choices(Choices { topology: Topology::ColocatedUnits, ..Choices::default() }) =>
-    maintained::the_cluster_is_ready_for_an_upgrade,
-    renewed::only_a_known_node_gets_its_certificate,
-    undone::after_the_undo_of_a_rollback_every_object_is_as_before,
-    tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
     authority::the_authority_is_replaced_and_pods_keep_running,
     moved::all_hosts_move_to_new_addresses,
 );

@@ -11,7 +11,7 @@ pub(super) async fn a_first_backup_is_verified_and_rehearsed(week: &mut Week<'_>
     let store = week.directory().join("store");
     week.types(&format!("backup init {} --cluster prod --identity backup.key", store.display()))
         .exits(0);
-    week.backs_up();
+    week.types("backup create").exits(0);
     if week.combination.keys == Keys::OnlyInTheBackup {
         let mut deleted = String::new();
         for host in week.servers() {

@@ -75,7 +75,7 @@ pub(super) async fn every_database_is_damaged(week: &mut Week<'_>) {
 /// The registry is down too, so the images come from the backup.
 pub(super) async fn everything_is_lost(week: &mut Week<'_>) {
     week.as_admin("kubectl create configmap before-total-loss").await;
-    week.backs_up();
+    week.types("backup create").exits(0);
     let servers = week.servers();
     week.reinstalls(&servers).await;
     week.on("bastion", "systemctl stop docker-registry").await;

@@ -12,11 +12,11 @@ mod operator;
 mod working;
 
 use crate::story::Story;
-use crate::{variation, versions};
+use crate::{grown, variation, versions};
 use combination::Combination;
 use operator::Week;
 use rrecover::lab::KubernetesRelease::{V1_29, V1_33, V1_36};
-use rrecover_lab::Topology;
+use rrecover_lab::Endpoint;
 
 /// Runs steps of a story, each with a [`Week`].
 macro_rules! steps {
@@ -72,7 +72,8 @@ async fn week(seed: usize) {
         steps!(story, combination: hosts::a_dead_etcd_host_is_replaced);
     }
     steps!(story, combination: hosts::a_control_plane_is_replaced, hosts::the_worker_is_replaced);
-    if combination.topology() != Topology::Stacked {
+    // Each change of the members restarts every API server, one after the other.
+    if combination.topology().has_dedicated_hosts() && combination.endpoint == Endpoint::None {
         steps!(story, combination: hosts::etcd_grows_and_shrinks);
     }
     steps!(story, combination:
@@ -93,6 +94,7 @@ async fn begins_on_pods() {
     let mut story = Story::begin(versions::between(V1_33, V1_33, combination.spec())).await;
     steps!(story, combination:
         first_contact::the_cluster_is_found_and_diagnosed,
+        grown::the_load_balancer_forgets_an_old_server,
         backups::a_first_backup_is_verified_and_rehearsed,
         hosts::a_dead_etcd_host_is_replaced,
         hosts::a_control_plane_is_replaced,

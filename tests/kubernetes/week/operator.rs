@@ -4,7 +4,6 @@ use super::combination::{Combination, Inventory, Keys};
 use crate::from_packages::run;
 use crate::rehearsal::{Ran, Rehearsal};
 use rrecover::lab::{Fault, Groups};
-use rrecover_lab::Topology;
 use std::ops::{Deref, DerefMut};
 
 /// A cluster during one step of the week.
@@ -27,19 +26,13 @@ impl Week<'_> {
         self.types(&format!("play {playbook}{identity} --yes")).exits(0).says("VERIFIED")
     }
 
-    /// Takes the nightly backup.
+    /// Takes a backup without binaries and images, which an earlier one has.
     pub(super) fn backs_up(&self) {
-        self.types("backup create").exits(0);
+        self.types("backup create --tags etcd,files").exits(0);
     }
 
     pub(super) fn control_planes(&self) -> Vec<String> {
         self.groups().kube_control_plane.clone()
-    }
-
-    /// The hosts of etcd's members.
-    pub(super) fn members(&self) -> Vec<String> {
-        let is_stacked = self.combination.topology() == Topology::Stacked;
-        if is_stacked { self.control_planes() } else { self.groups().etcd.clone() }
     }
 
     /// The control planes, then the dedicated etcd hosts.

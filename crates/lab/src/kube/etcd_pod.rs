@@ -1,7 +1,7 @@
 //! Queries kubeadm's etcd from the host that runs its static pod.
 
 use crate::state::write;
-use crate::{Host, Lab, LabError, Spec};
+use crate::{Lab, LabError, Spec};
 
 /// A host has no `etcdctl` of its own: the one in the pod's container is used.
 const ETCDCTL: &str = "etcdctl() {
@@ -33,18 +33,18 @@ curl --silent --fail --max-time 5 --cacert $pki/ca.crt --cert $pki/healthcheck-c
 ";
 
 /// Returns the script that defines `etcdctl` on a member.
-pub(crate) fn etcdctl(spec: &Spec, host: &Host) -> String {
-    client_url(spec, host) + ETCDCTL
+pub(crate) fn etcdctl(spec: &Spec) -> String {
+    client_url(spec) + ETCDCTL
 }
 
 /// Returns the script that prints the state of a member's pod.
-pub(crate) fn status(spec: &Spec, host: &Host) -> String {
-    client_url(spec, host) + STATUS
+pub(crate) fn status(spec: &Spec) -> String {
+    client_url(spec) + STATUS
 }
 
-/// On a dedicated host, etcd does not listen on the loopback address.
-fn client_url(spec: &Spec, host: &Host) -> String {
-    let address = if spec.is_stacked() { "127.0.0.1" } else { &host.address };
+/// On a dedicated host, etcd does not listen on the loopback address. Tests may change the host's own.
+fn client_url(spec: &Spec) -> String {
+    let address = if spec.is_stacked() { "127.0.0.1" } else { "$(hostname -I | cut -d ' ' -f 1)" };
     format!("client_url=https://{address}:2379\n")
 }
 
