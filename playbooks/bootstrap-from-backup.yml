@@ -7,19 +7,21 @@
 # snapshot, and the other new hosts join it. Workers reconnect by themselves. Never power an old control plane on
 # again: it would be a second cluster.
 #
+# A host of the group `lb` that runs no load balancer is rebuilt too, also while the rest of the cluster works.
+#
 # On OpenShift 4, the first new machine needs the cluster's version of its operating system, and nothing else. Once it
 # runs, install the others as usual; then run `recover-control-plane`.
 #
 # On OpenShift 3, each new host must have the name of an old one, and takes its place.
 - decide: bootstrap-from-backup
 
-- name: Rebuild a control plane from the backup
+- name: Rebuild the hosts from the backup
   hosts: "{{ cluster.rebuild | map(attribute='host') | list }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Rebuild a control plane
+    rr_phase: Rebuild from the backup
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
   tasks:
     - name: Check that the binaries can be installed or copied
@@ -90,13 +92,13 @@
 
 - import_playbook: parts/rke1/containers.yml
 
-- name: Start the rebuilt control plane
+- name: Start the rebuilt hosts
   hosts: "{{ cluster.rebuild | map(attribute='host') | list }}"
   gather_facts: false
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Rebuild a control plane
+    rr_phase: Rebuild from the backup
     me: "{{ cluster.rebuild | selectattr('host', 'equalto', inventory_hostname) | first }}"
     units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
     image_client: "{{ 'docker' if 'docker.service' in units else 'skopeo' if 'crio.service' in units else 'ctr' }}"
@@ -185,7 +187,7 @@
       api_endpoint:
         state: started
         units: "{{ installed.results | map(attribute='balancers') | flatten + installed.results | map(attribute='holders') | flatten }}"
-      when: me.node
+      when: me.node or me.balancer
       # The data comes back without it. The verification then names the clients that are cut off.
       ignore_errors: true
       timeout: 300
@@ -213,7 +215,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Rebuild a control plane
+    rr_phase: Rebuild from the backup
   tasks:
     - name: Remove the marks
       file:

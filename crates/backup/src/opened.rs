@@ -37,7 +37,10 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
         let path = whole(directory, part)?.display().to_string();
         match part.content {
             _ if part.is_sqlite() => backup.database = Some(path),
-            Content::Programs | Content::Images if manifest.is_balancer(&part.host) => {}
+            Content::Programs if manifest.is_balancer(&part.host) => {
+                backup.balancer = has_balancer_unit(Path::new(&path)).then_some(path);
+            }
+            Content::Images if manifest.is_balancer(&part.host) => {}
             Content::EtcdSnapshot => backup.snapshot = Some(path),
             Content::Programs => backup.programs.push(path),
             Content::Images => backup.images.push(path),
@@ -62,6 +65,13 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
         }
     }
     Ok(backup)
+}
+
+/// Whether an archive of binaries has the unit of a load balancer that a probe recognizes.
+fn has_balancer_unit(programs: &Path) -> bool {
+    let is_unit =
+        |file: &String| file.ends_with("/haproxy.service") || file.ends_with("/nginx.service");
+    list(programs).is_ok_and(|archive| archive.files.iter().any(is_unit))
 }
 
 /// The manifest of a fetched backup.

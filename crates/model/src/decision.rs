@@ -347,6 +347,9 @@ pub struct Rebuilt {
     /// Whether the host runs a kubelet: as a node, or for etcd's pod.
     #[serde(default)]
     pub kubelet: bool,
+    /// Whether the host is a load balancer, and has no other role.
+    #[serde(default)]
+    pub balancer: bool,
     /// The image of etcd's pod on a host that is no node. Older backups lack it.
     #[serde(default)]
     pub etcd_image: Option<String>,

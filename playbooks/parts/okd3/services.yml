@@ -5,7 +5,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    rr_phase: Rebuild a control plane
+    rr_phase: Rebuild from the backup
     units: "{{ brought.results | map(attribute='units') | flatten | unique }}"
   tasks:
     # Nothing waits for them: an API server tries again until etcd is back.

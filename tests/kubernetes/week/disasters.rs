@@ -3,6 +3,7 @@
 use super::operator::Week;
 use crate::from_packages::eventually;
 use rrecover::lab::Fault;
+use rrecover_lab::Endpoint;
 
 /// Freezes etcd, and zeroes all of its database but the two meta pages. The write-ahead log stays.
 const DAMAGE: &str = "set -e; kill -STOP $(pidof etcd); rm -rf /var/log/pods/*_etcd-*
@@ -76,8 +77,9 @@ pub(super) async fn every_database_is_damaged(week: &mut Week<'_>) {
 pub(super) async fn everything_is_lost(week: &mut Week<'_>) {
     week.as_admin("kubectl create configmap before-total-loss").await;
     week.types("backup create").exits(0);
-    let servers = week.servers();
-    week.reinstalls(&servers).await;
+    let balancer = (week.combination.endpoint == Endpoint::LoadBalancer).then(|| "lb".to_owned());
+    let hosts: Vec<_> = week.servers().into_iter().chain(balancer).collect();
+    week.reinstalls(&hosts).await;
     week.on("bastion", "systemctl stop docker-registry").await;
     week.types("diagnose").says("bootstrap-from-backup");
     week.plays("bootstrap-from-backup --at latest --identity backup.key");

@@ -1,5 +1,5 @@
-//! A host of each role is replaced by a bare one with another name and address. The first of each role goes: it has the
-//! keys of the CAs, and the endpoint.
+//! A host of each role is replaced by a bare one with another name and address, unless clients know these. The first of
+//! each role goes: it has the keys of the CAs, and the endpoint.
 
 use super::operator::Week;
 use rrecover_lab::{Endpoint, Topology};
@@ -69,6 +69,16 @@ pub(super) async fn the_worker_is_replaced(week: &mut Week<'_>) {
         week.types(&format!("inventory remove {new}")).exits(0);
     }
     week.assert_working().await;
+}
+
+/// The backup is older than the present control planes, which the load balancer has to learn.
+pub(super) async fn the_load_balancer_is_replaced(week: &mut Week<'_>) {
+    week.as_admin("kubectl create configmap before-the-balancer").await;
+    week.reinstalls(&["lb".to_owned()]).await;
+    week.on("lb", "! command -v haproxy").await;
+    week.plays("bootstrap-from-backup -e backup=latest --identity backup.key");
+    week.assert_working().await;
+    week.as_admin("kubectl get configmap before-the-balancer").await;
 }
 
 /// A fourth member joins on a dedicated host, is exchanged for another, and that one leaves.

@@ -72,6 +72,9 @@ async fn week(seed: usize) {
         steps!(story, combination: hosts::a_dead_etcd_host_is_replaced);
     }
     steps!(story, combination: hosts::a_control_plane_is_replaced, hosts::the_worker_is_replaced);
+    if combination.endpoint == Endpoint::LoadBalancer {
+        steps!(story, combination: hosts::the_load_balancer_is_replaced);
+    }
     // Each change of the members restarts every API server, one after the other.
     if combination.topology().has_dedicated_hosts() && combination.endpoint == Endpoint::None {
         steps!(story, combination: hosts::etcd_grows_and_shrinks);

@@ -1,4 +1,4 @@
-//! Plans to rebuild a host from a backup after all control planes are lost.
+//! Plans to rebuild a host from a backup after all control planes are lost, and any load balancer that is lost.
 //!
 //! A normal recovery follows: etcd is restored on that host from the backup's snapshot, and the other new hosts join.
 
@@ -117,7 +117,8 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     lives(view)?;
     let which = if view.strategy().installs_nodes { new_hosts } else { first_hosts };
     let hosts = which(view, backup)?;
-    if hosts.is_empty() {
+    let balancers = lost_balancers(view, backup);
+    if hosts.is_empty() && balancers.is_empty() {
         return compared(view).map(|()| None);
     }
     refusal_rules::before(Stage::Rebuild, view)?;
@@ -149,7 +150,40 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
             "fetch a backup that has a snapshot, or specify a snapshot: `-e etcd_snapshot=FILE`",
         ));
     }
-    planned(view, backup, hosts).map(Some)
+    let mut draft = planned(view, backup, hosts)?;
+    let describe = |it: &Rebuilt| {
+        format!(
+            "rebuild the load balancer {} from backup {} of {}",
+            it.host,
+            backup.id,
+            taken_at(backup)
+        )
+    };
+    draft.confirm.extend(balancers.iter().map(describe));
+    draft.rebuild.extend(balancers);
+    Ok(Some(draft))
+}
+
+/// Plans to rebuild each host of the group `lb` that has no other role, is in the backup, and runs no load balancer.
+fn lost_balancers(view: &EtcdView<'_>, backup: &OpenedBackup) -> Vec<Rebuilt> {
+    let rebuilt = |host: &String| {
+        let (found, old) = (kube(view, host)?, saved(view, backup, host)?);
+        let serves = ["haproxy", "nginx"].iter().any(|name| found.processes.contains_key(*name));
+        let is_lost = found.rebuilding || (found.is_fresh() && !serves);
+        let has_other_role = old.node.is_some()
+            || old.address.is_some()
+            || view.roles.is_node(host)
+            || view.roles.is_member(host);
+        let is_due = may_change(view, host) && !view.wanted.rebuilt.contains(host);
+        (is_lost && is_due && !has_other_role).then_some(Rebuilt {
+            host: host.clone(),
+            files: old.files.clone(),
+            programs: vec![backup.balancer.clone()?],
+            balancer: true,
+            ..Rebuilt::default()
+        })
+    };
+    view.wanted.balancers.iter().filter_map(rebuilt).collect()
 }
 
 /// Plans to rebuild the only server of a cluster without etcd.
@@ -407,6 +441,7 @@ fn rebuilt(view: &EtcdView<'_>, backup: &OpenedBackup, host: &str, old: &OpenedH
         images: if kubelet { own(&backup.images) } else { Vec::new() },
         node: node.is_some(),
         kubelet,
+        balancer: false,
         etcd_image: old.etcd_image.clone().filter(|_| kubelet && node.is_none()),
         events: events.cloned(),
         ca_keys: crate::ca_keys::one_of_each(backup.ca_keys.clone()),

@@ -259,6 +259,9 @@ pub struct OpenedBackup {
     pub hosts: Vec<OpenedHost>,
     /// Archives of the binaries that a Kubernetes node and an etcd member need.
     pub programs: Vec<String>,
+    /// The archive of a load balancer's binaries, if that was HAProxy or nginx under systemd on a host of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub balancer: Option<String>,
     /// Archives of container images that a control plane runs.
     pub images: Vec<String>,
     /// The path of the etcd snapshot, if the backup has one.

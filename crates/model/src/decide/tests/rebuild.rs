@@ -28,6 +28,7 @@ fn backup(hosts: &[&str]) -> OpenedBackup {
         cluster_uid: Some("uid".to_owned()),
         hosts: hosts.iter().map(saved).collect(),
         programs: vec!["opened/node2.programs.tar".to_owned()],
+        balancer: Some("opened/lb.programs.tar".to_owned()),
         images: vec!["opened/node2.images.tar".to_owned()],
         snapshot: Some("backup.db".to_owned()),
         ca_keys: Vec::new(),
@@ -82,6 +83,28 @@ fn one_host_is_made_from_the_backup_and_then_it_is_a_recovery() {
     assert_eq!(decision.etcd.restore.as_ref().unwrap().host, "node1");
     assert_eq!(joining(&decision), [("node2", "node1"), ("node3", "node1")]);
     assert_eq!(decision.kube.unwrap().cluster_uid.as_deref(), Some("uid"));
+}
+
+#[test]
+fn a_load_balancer_is_rebuilt_only_if_none_runs_on_its_host() {
+    let rebuilt = |change: fn(&mut KubeHost)| {
+        let (mut case, mut found) = (lost(), bare());
+        change(&mut found);
+        let seen = HostStatus { kube: Some(Ok(found)), ..HostStatus::unseen(Reach::Reached) };
+        case.status.hosts.insert("lb".to_owned(), seen);
+        case.wanted.balancers.push("lb".to_owned());
+        let old = OpenedHost { host: "lb".to_owned(), ..OpenedHost::default() };
+        case.wanted.backup.as_mut().unwrap().hosts.push(old);
+        case.decided().rebuild.into_iter().find(|one| one.host == "lb")
+    };
+    let empty = rebuilt(|_| ()).unwrap();
+    assert!(empty.balancer && !empty.kubelet && empty.programs == ["opened/lb.programs.tar"]);
+    assert_eq!(rebuilt(|it| it.processes.extend([("haproxy".to_owned(), 1)])), None);
+    let interrupted = rebuilt(|it| {
+        it.processes.insert("haproxy".to_owned(), 1);
+        it.rebuilding = true;
+    });
+    assert_eq!(interrupted, Some(empty));
 }
 
 #[test]
