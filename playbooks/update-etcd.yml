@@ -28,7 +28,7 @@
       fail:
         msg: >-
           No systemd unit runs etcd's binary on this host. If a container does, update it with
-          {{ '`kubeadm upgrade`' if etcd_deployment_type == 'kubeadm' else "its installer, such as Kubespray's upgrade-cluster.yml, or change the image in its manifest" }}.
+          its installer, such as `kubeadm upgrade` or Kubespray's upgrade-cluster.yml, or change the image in its manifest.
           Nothing was changed.
       when: etcd_deployment_type | default('host') != 'host' or this_host.layout.in_container or not this_host.layout.settings
 

@@ -16,7 +16,7 @@ const IS_FULL: &str =
 
 pub(crate) async fn a_members_file_comes_from_the_backup(cluster: &Rehearsal) {
     let (host, file) = (&cluster.groups().etcd[1], "/etc/kubernetes/pki/etcd/peer.crt");
-    let (_store, backup) = back_up(cluster, "etcd,files");
+    let (_store, backup) = back_up(cluster, "etcd,control-plane");
     let before = cluster.on(host, &format!("cat {file} && rm {file}")).await;
     let files = format!("files={file}");
     cluster.rrecover(&["play", "restore-files", "--yes", "-e", &backup, "-e", &files]).exits(0);

@@ -36,15 +36,14 @@ pub(crate) async fn after_the_undo_of_a_rollback_every_object_is_as_before(clust
     cluster
         .on("node1", "kubectl create configmap deleted && kubectl create configmap changed")
         .await;
-    let (store, _) = back_up(cluster, "etcd");
+    let (_store, backup) = back_up(cluster, "etcd");
     let changes = "kubectl delete configmap deleted && kubectl label configmap changed a=b && \
                    kubectl create secret generic added --from-literal=a=b";
     cluster.on("node1", changes).await;
     let before = objects(cluster).await;
     assert!(before.len() > 100, "{}", before.len());
 
-    let snapshot = format!("etcd_snapshot={}/opened/node1.etcd.db", store.path().display());
-    cluster.rrecover(&["play", "restore-cluster-state", "--yes", "-e", &snapshot]).exits(0);
+    cluster.rrecover(&["play", "restore-cluster-state", "--yes", "-e", &backup]).exits(0);
     cluster.on("node1", "kubectl get configmap deleted && ! kubectl get secret added").await;
     cluster.on("node1", "kubectl create configmap since").await;
     let seen = revision(cluster).await;

@@ -28,7 +28,7 @@ impl Week<'_> {
 
     /// Takes a backup without binaries and images, which an earlier one has.
     pub(super) fn backs_up(&self) {
-        self.types("backup create --tags etcd,files").exits(0);
+        self.types("backup create --tags etcd,control-plane").exits(0);
     }
 
     pub(super) fn control_planes(&self) -> Vec<String> {
