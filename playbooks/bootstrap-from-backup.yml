@@ -7,7 +7,7 @@
 # snapshot, and the other new hosts join it. Workers reconnect by themselves. Never power an old control plane on
 # again: it would be a second cluster.
 #
-# A host of the group `lb` that runs no load balancer is rebuilt too, also while the rest of the cluster works.
+# A host of the group `lb` that has no load balancer is rebuilt too, also while the rest of the cluster works.
 #
 # On OpenShift 4, the first new machine needs the cluster's version of its operating system, and nothing else. Once it
 # runs, install the others as usual; then run `recover-control-plane`.
@@ -109,6 +109,7 @@
         state: stopped
         unit: "{{ cluster.layout[inventory_hostname].unit }}"
         stacked: "{{ inventory_hostname in cluster.etcd.pods }}"
+      when: not me.balancer
 
     - name: Reload systemd
       systemd:

@@ -1,7 +1,7 @@
 //! The upkeep of etcd's pods on hosts of their own, which an operator's week lacks.
 
 use crate::bootstrapped::back_up;
-use crate::from_packages::eventually;
+use crate::from_packages::{eventually, run};
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::Groups;
 
@@ -13,6 +13,17 @@ const SMALL_QUOTA: &str = r"cd /etc/kubernetes
 sed 's/^    - etcd$/&\n    - --quota-backend-bytes=8388608/' manifests/etcd.yaml >next; mv next manifests/etcd.yaml";
 const IS_FULL: &str =
     "kubectl --request-timeout=5s create configmap at-$(date +%s) 2>&1 | grep 'space exceeded'";
+
+/// What a control plane keeps from the time when it had a member: data, and the key of another CA.
+const LEFTOVERS: &str = "set -e; mkdir -p /var/lib/etcd/member/snap /var/lib/etcd/member/wal
+for file in snap/db wal/0000000000000000-0000000000000000.wal; do head -c 65536 /dev/urandom >/var/lib/etcd/member/$file; done
+cp /etc/kubernetes/pki/front-proxy-ca.key /etc/kubernetes/pki/etcd/ca.key";
+
+pub(crate) async fn leftovers_of_a_stacked_etcd_count_for_nothing(cluster: &Rehearsal) {
+    cluster.on("node1", LEFTOVERS).await;
+    cluster.discover().says("3 etcd members");
+    run(cluster, "diagnose").exits(0).says("3 of 3 voters healthy").says("[single-ca-key]");
+}
 
 pub(crate) async fn a_members_file_comes_from_the_backup(cluster: &Rehearsal) {
     let (host, file) = (&cluster.groups().etcd[1], "/etc/kubernetes/pki/etcd/peer.crt");

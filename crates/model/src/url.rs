@@ -76,6 +76,12 @@ pub fn is_local(url: &str) -> bool {
     at == "localhost" || at.starts_with("127.") || at == "::1"
 }
 
+/// Moves the URLs with a loopback address to the end, so that other hosts can use the first.
+pub fn local_last(mut urls: Vec<String>) -> Vec<String> {
+    urls.sort_by_key(|url| is_local(url));
+    urls
+}
+
 /// Returns the HTTPS URL of a port at an address.
 #[doc(hidden)] // internal
 pub fn url_at(address: &str, port: u16) -> String {

@@ -23,7 +23,7 @@ pub fn read_certificates(text: &str) -> Result<Vec<Certificate>, FrameError> {
 
 /// Returns the certificates found in PEM files and kubeconfigs, and the path and server URL of each kubeconfig.
 pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) {
-    let (mut found, mut servers) = (Vec::new(), Vec::new());
+    let (mut found, mut servers) = (Vec::<Certificate>::new(), Vec::new());
     let (mut path, mut has_key) = ("", false);
     let mut written: IndexMap<&str, i64> = IndexMap::new();
     let mut pem = String::new();
@@ -34,6 +34,8 @@ pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) 
             pem.clear();
         } else if *line == "key" {
             has_key = true;
+        } else if let Some(path) = line.strip_prefix("other-key ") {
+            found.iter_mut().filter(|one| one.path == path).for_each(|one| one.has_key = false);
         } else if let Some(time) = line.strip_prefix("written ") {
             let time = time.split_once(' ').and_then(|(at, path)| Some((path, at.parse().ok()?)));
             written.extend(time);

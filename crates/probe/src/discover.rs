@@ -11,7 +11,7 @@ use rrecover_model::kube::server::Datastore;
 use rrecover_model::kube::status::{KubeHost, NodeView};
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::Deployment;
-use rrecover_model::status::{EtcdHost, Member};
+use rrecover_model::status::{EtcdHost, Member, Unit};
 use rrecover_model::url::{host_of, is_local};
 use rrecover_ssh::{Command, Connection, RunAs, quote};
 use std::net::IpAddr;
@@ -49,7 +49,9 @@ pub async fn discover(
     found.nodes = api.and_then(|api| api.nodes.clone()).unwrap_or_default();
     found.known.nodes = !found.nodes.is_empty() || other.is_some();
     let access = EtcdAccess::new(Arc::clone(&connection), run_as.clone(), &target.paths, &look);
-    add_from_member(&mut found, &access, etcd).await;
+    if etcd.unit != Unit::Absent || !kube.as_ref().is_some_and(KubeHost::uses_remote_etcd) {
+        add_from_member(&mut found, &access, etcd).await;
+    }
     let server = kube.as_ref().and_then(|it| it.facts.server.as_ref());
     if server.is_none_or(|it| it.datastore == Datastore::Etcd) {
         add_configured(&mut found, etcd, kube.as_ref().filter(|_| server.is_none()));

@@ -15,7 +15,7 @@ use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog};
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::variables;
+use rrecover_model::script::{CA, variables};
 use rrecover_model::status::Unit;
 use rrecover_ssh::{Connection, RunAs, TransportError, quote};
 use std::collections::{BTreeMap, HashSet};
@@ -134,7 +134,7 @@ async fn inspect(
         + &server_layout()
         + REQUEST
         + include_str!("api_client.sh");
-    let text = format!("{start}{CERTIFICATES}{EXITS}{SERVICE}{SCRIPTS}{NODE}{SERVER}{SCRIPT}");
+    let text = format!("{start}{CA}{CERTIFICATES}{EXITS}{SERVICE}{SCRIPTS}{NODE}{SERVER}{SCRIPT}");
     // With sections missing, a control plane node would be mistaken for a worker.
     let mut answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
     let pods = components::pod_lists(&Sections::parse(&answer)?);

@@ -3,7 +3,7 @@
 # Inputs: the layout's variables; `data` and `etcd_certs`, etcd's directories; `known`, the section `versions` of an
 # earlier probe; `server_unit`, if a server runs the control plane; `encryption`, the API server's encryption configuration.
 #
-# Runs after script.sh, endpoint.sh and api.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
+# Runs after script.sh, ca.sh, endpoint.sh and api.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : inputs "${api_port-} ${api_server_process-} ${data-} ${encryption-} ${known-} ${kubelet_kubeconfig-} ${kubelet_root-}"
 : inputs "${manifests-} ${namespace_prefix-} ${other_kubelet_units-} ${pod_log_dir-} ${runtime_root-} ${server_root-}"
 : inputs "${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-} ${helpers-}"
@@ -169,6 +169,10 @@ local_facts() {
 
 	section certificates
 	certificates
+	# A former stacked etcd may have left the key of its CA next to the certificate of the external one.
+	one=$certs/etcd/ca
+	[ ! -f "$one.key" ] || [ -f "$manifests/etcd.yaml" ] || ! command -v openssl >/dev/null ||
+		certificate_of "$one.key" 2>/dev/null <"$one.crt" >/dev/null || echo "|other-key $one.crt"
 
 	section encryption_keys
 	[ ! -f "$encryption" ] || sed -n '/^[[:space:]]*#/d; s/.*secret"\{0,1\}:[ "'\'']*\([A-Za-z0-9+/=]\{22,\}\).*/\1/p' "$encryption" |
@@ -184,15 +188,20 @@ local_facts() {
 			upstreams "${one#*:}" "$api_port" || upstreams "${one#*:}" '[0-9]*'
 		done
 	done
+	unused=
 	[ -n "$proxy$shared_balancer" ] || for one in haproxy nginx; do
 		case $running in *" $one "*) ;; *) [ -d "/etc/$one" ] || continue ;; esac
-		if [ "$(unit "$one")" != active ] || ! path=$(upstream_file "$one"); then continue; fi
+		if [ "$(unit "$one")" != active ] || ! path=$(upstream_file "$one"); then
+			! upstream_files "$one" >/dev/null || unused=$one
+			continue
+		fi
 		echo '|is there'
 		upstreams "$path" "$api_port"
 		break
 	done
 
 	section endpoint
+	[ -z "$unused" ] || echo "|configured $unused"
 	case $running in *' keepalived '*) keepalived_facts | lines ;; esac
 	case $running in *' kube-vip '*) echo '|runs kube-vip' ;; esac
 	[ -z "$endpoint_name" ] || addresses_of "$endpoint_name" | sed 's/^/|resolves /'

@@ -128,6 +128,7 @@ fn endpoint(sections: &Sections<'_>, stored: Option<&str>, layout: &KubeLayout) 
         virtual_addresses: all(lines, "virtual").into_iter().chain(of_pods).collect(),
         unicast: value(lines, "unicast").is_some(),
         resolves_to: all(lines, "resolves"),
+        has_other_balancer: value(lines, "configured").is_some(),
     }
 }
 

@@ -5,6 +5,7 @@ use super::error::AccessError;
 use crate::etcd_json::alarm_in_error;
 use rrecover_etcd_api::{Client, RangeRequest, StatusResponse};
 use rrecover_model::status::{Member, MemberView};
+use rrecover_model::url::local_last;
 use rrecover_ssh::{BoxStream, Connection, TransportError};
 use std::error::Error;
 use std::time::Duration;
@@ -94,7 +95,7 @@ fn member(member: rrecover_etcd_api::Member) -> Member {
         id: member.id,
         name: member.name,
         peer_urls: member.peer_urls,
-        client_urls: member.client_urls,
+        client_urls: local_last(member.client_urls),
         learner: member.is_learner,
     }
 }

@@ -87,7 +87,10 @@ fn in_etcd(decision: &Decision, finding: &Finding, host: &String) -> Option<Stri
         Some((_, Some(source))) if source == host => "restored from its own data",
         Some((_, Some(source))) => return Some(format!("restored from {source}")),
         None if decision.rebuild.iter().any(|one| one.host == *host) => REBUILT,
-        None if decision.action == Action::Rebuild && finding.host.is_some() => {
+        None if decision.action == Action::Rebuild
+            && finding.host.is_some()
+            && finding.verdict != MemberVerdict::Healthy =>
+        {
             "new member, after the restore"
         }
         None if etcd.start.contains(host) => "started",

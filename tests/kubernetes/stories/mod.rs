@@ -83,6 +83,7 @@ story!(slow kubeadm_from_packages_hands_its_virtual_address_over:
 );
 
 story!(slow kubeadm_with_external_etcd_is_maintained: external_pods() =>
+    external_etcd::leftovers_of_a_stacked_etcd_count_for_nothing,
     maintained::the_cluster_is_ready_for_an_upgrade,
     renewed::only_a_known_node_gets_its_certificate,
     external_etcd::a_members_file_comes_from_the_backup,

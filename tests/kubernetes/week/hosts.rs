@@ -74,6 +74,9 @@ pub(super) async fn the_worker_is_replaced(week: &mut Week<'_>) {
 /// The backup is older than the present control planes, which the load balancer has to learn.
 pub(super) async fn the_load_balancer_is_replaced(week: &mut Week<'_>) {
     week.as_admin("kubectl create configmap before-the-balancer").await;
+    week.on("lb", "systemctl stop haproxy").await;
+    let planned = week.types("plan bootstrap-from-backup -e backup=latest --identity backup.key");
+    assert!(!planned.said.contains("rebuild the load balancer"), "{}", planned.said);
     week.reinstalls(&["lb".to_owned()]).await;
     week.on("lb", "! command -v haproxy").await;
     week.plays("bootstrap-from-backup -e backup=latest --identity backup.key");

@@ -192,18 +192,22 @@ fn hosts(view: &EtcdView<'_>) -> IndexMap<String, String> {
 
 /// Orders the etcd and control plane hosts for restarting. An unhealthy host comes first, as an earlier run was
 /// interrupted there; the leader comes last, so that there is only one election.
+///
+/// An API server gets all new addresses of etcd at once. So the control planes without a member follow the first
+/// member: from then on, one answers at an old address and one at a new one.
 fn one_by_one(view: &EtcdView<'_>, hosts: &IndexMap<String, String>) -> Vec<String> {
     let leader = view.authority().and_then(|cluster| cluster.count.leader);
     let member = |host: &String| view.members().find(|node| node.host == Some(host.as_str()));
     let is_plane = |host: &String| {
         view.wanted.nodes.iter().any(|node| node.host == *host && node.control_plane)
     };
-    let mut first: Vec<String> =
-        hosts.keys().filter(|host| is_plane(host) || member(host).is_some()).cloned().collect();
-    first.sort_by_key(|host| {
+    let (mut members, others): (Vec<String>, Vec<String>) =
+        hosts.keys().cloned().partition(|host| member(host).is_some());
+    members.sort_by_key(|host| {
         let member = member(host);
         let leads = member.and_then(|node| node.member.as_ref()).map(|one| one.id) == leader;
         (member.is_some_and(EtcdNode::healthy), leads)
     });
-    first
+    let rest = members.split_off(members.len().min(1));
+    members.into_iter().chain(others.into_iter().filter(is_plane)).chain(rest).collect()
 }

@@ -108,7 +108,8 @@ fn client_urls(members: &[JoiningMember]) -> Vec<String> {
 /// Whether the host's `--etcd-servers` are not `urls`. That of a stacked host has only the local member.
 fn has_other_servers(view: &EtcdView<'_>, host: &str, urls: &[String]) -> bool {
     let manifest = kube(view.status, host).and_then(|kube| kube.manifests.get("kube-apiserver"));
-    manifest.is_some_and(|it| !it.etcd_servers.is_empty() && !same_urls(&it.etcd_servers, urls))
+    manifest
+        .is_some_and(|it| !it.etcd_servers.is_empty() && !names_all(view, &it.etcd_servers, urls))
         && !view.roles.is_stacked(host)
 }
 
@@ -116,7 +117,18 @@ fn has_other_servers(view: &EtcdView<'_>, host: &str, urls: &[String]) -> bool {
 pub(crate) fn has_stale_config(view: &EtcdView<'_>, members: &[JoiningMember]) -> bool {
     let kubes = view.status.hosts.values().filter_map(HostStatus::kube);
     let mut stored = kubes.map(|kube| &kube.facts.etcd_endpoints).filter(|urls| !urls.is_empty());
-    !members.is_empty() && stored.any(|urls| !same_urls(urls, &client_urls(members)))
+    !members.is_empty() && stored.any(|urls| !names_all(view, urls, &client_urls(members)))
+}
+
+/// Whether `servers` names the same members as `urls`. A member may advertise several URLs, and any of them will do.
+fn names_all(view: &EtcdView<'_>, servers: &[String], urls: &[String]) -> bool {
+    let usual = |server: &String| {
+        let advertised = view.members().filter_map(|node| Some(&node.member.as_ref()?.client_urls));
+        let mut own = advertised.filter(|all| all.iter().any(|url| same_url(url, server)));
+        let first = own.next().filter(|_| own.next().is_none()).and_then(|all| all.first());
+        first.unwrap_or(server).clone()
+    };
+    same_urls(servers, urls) || same_urls(&servers.iter().map(usual).collect::<Vec<_>>(), urls)
 }
 
 /// Advises updating the API servers and `kubeadm-config` if they do not list etcd's members.

@@ -164,12 +164,14 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, Ref
     Ok(Some(draft))
 }
 
-/// Plans to rebuild each host of the group `lb` that has no other role, is in the backup, and runs no load balancer.
+/// Plans to rebuild each host of the group `lb` that has no other role, is in the backup, and has no configuration
+/// that lists API servers. A load balancer that is only stopped may have changed since the backup.
 fn lost_balancers(view: &EtcdView<'_>, backup: &OpenedBackup) -> Vec<Rebuilt> {
     let rebuilt = |host: &String| {
         let (found, old) = (kube(view, host)?, saved(view, backup, host)?);
-        let serves = ["haproxy", "nginx"].iter().any(|name| found.processes.contains_key(*name));
-        let is_lost = found.rebuilding || (found.is_fresh() && !serves);
+        let is_configured =
+            found.proxy_upstreams.is_some() || found.facts.endpoint.has_other_balancer;
+        let is_lost = found.rebuilding || (found.is_fresh() && !is_configured);
         let has_other_role = old.node.is_some()
             || old.address.is_some()
             || view.roles.is_node(host)

@@ -188,7 +188,8 @@ impl Discovered {
 /// Whether a host with kubeadm's etcd certificates is a control plane with its own member. With kubeadm's external etcd,
 /// the members' hosts are not nodes, and the control planes have only the CA.
 pub fn is_stacked(kube: &KubeHost, etcd: &EtcdHost) -> bool {
-    let has_member = kube.manifests.contains_key("etcd") || etcd.has_data();
+    let has_member =
+        kube.manifests.contains_key("etcd") || (etcd.has_data() && !kube.uses_remote_etcd());
     match kube.manifests.get("kube-apiserver") {
         Some(server) => has_member || server.etcd_servers.iter().all(|url| is_local(url)),
         None => kube.is_node(),

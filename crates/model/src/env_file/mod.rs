@@ -5,6 +5,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::url::local_last;
 use rrecover_base::etcd_data::EtcdConfig;
 
 /// An environment file, line by line.
@@ -91,7 +92,7 @@ impl EnvFile {
         EtcdConfig {
             name: text("ETCD_NAME"),
             peer_urls: urls(&text("ETCD_INITIAL_ADVERTISE_PEER_URLS")),
-            client_urls: urls(&text("ETCD_ADVERTISE_CLIENT_URLS")),
+            client_urls: local_last(urls(&text("ETCD_ADVERTISE_CLIENT_URLS"))),
             initial_cluster: parse_initial_cluster(&text("ETCD_INITIAL_CLUSTER")),
             initial_cluster_state: text("ETCD_INITIAL_CLUSTER_STATE"),
             token: text("ETCD_INITIAL_CLUSTER_TOKEN"),

@@ -19,6 +19,9 @@ pub struct EndpointFacts {
     pub unicast: bool,
     /// The addresses of the endpoint's DNS name, as this host resolves it.
     pub resolves_to: Vec<String>,
+    /// Whether HAProxy or nginx lists API servers, but is stopped, or has no file that is clearly this cluster's.
+    #[serde(skip)]
+    pub has_other_balancer: bool,
 }
 
 impl EndpointFacts {

@@ -3,6 +3,7 @@
 use super::facts::{NodeFacts, PodManifest};
 use super::layout::KubeLayout;
 use crate::unit::Unit;
+use crate::url::{host_of, is_local};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
@@ -81,6 +82,16 @@ impl KubeHost {
     /// Whether the kubelet has ever joined a cluster: it has a certificate or a configured API server.
     pub fn is_node(&self) -> bool {
         self.node.is_some() || self.kubelet_server.is_some()
+    }
+
+    /// Whether its API server uses only an etcd on other hosts, and it has no manifest of one. A data directory is
+    /// then what a former member has left.
+    pub fn uses_remote_etcd(&self) -> bool {
+        let is_own = |url: &String| {
+            is_local(url) || self.facts.addresses.iter().any(|it| it == host_of(url))
+        };
+        let servers = self.manifests.get("kube-apiserver").map_or(&[][..], |it| &it.etcd_servers);
+        !servers.is_empty() && !servers.iter().any(is_own) && !self.manifests.contains_key("etcd")
     }
 
     /// Whether the host has no trace of a node, not even the leftovers of an interrupted join.

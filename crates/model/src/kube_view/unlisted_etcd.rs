@@ -2,14 +2,21 @@
 
 use super::KubeView;
 use crate::etcd_view::{EtcdNode, EtcdView};
-use crate::status::EtcdHost;
+use crate::kube::status::KubeHost;
+use crate::status::{EtcdHost, HostStatus, Unit};
 use crate::url::{host_of, is_local};
 use indexmap::IndexSet;
 
 /// Returns the hosts in the API servers' `--etcd-servers`, if etcd is there and not on the inventory's etcd hosts.
-/// The inventory's hosts then have no data, and either an API server is ready, or they are only control planes.
+/// The inventory's hosts then have no member with data, and either an API server is ready, or they are only control planes.
 pub(crate) fn unlisted_etcd(view: &EtcdView<'_>) -> Option<Vec<String>> {
-    let has_data = |node: &EtcdNode<'_>| node.etcd().is_some_and(EtcdHost::has_data);
+    let has_data = |node: &EtcdNode<'_>| {
+        let is_left = |etcd: &EtcdHost| {
+            etcd.unit == Unit::Absent
+                && node.status.and_then(HostStatus::kube).is_some_and(KubeHost::uses_remote_etcd)
+        };
+        node.etcd().is_some_and(|etcd| etcd.has_data() && !is_left(etcd))
+    };
     if !view.clusters.is_empty() || view.nodes.iter().any(has_data) {
         return None;
     }

@@ -3,6 +3,7 @@
 use super::number::{signed, unsigned};
 use super::{JsonError, answer, answers, parse_go_duration};
 use rrecover_model::status::{Alarm, Member, MemberView};
+use rrecover_model::url::local_last;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error};
 use std::time::Duration;
@@ -100,7 +101,7 @@ impl From<RawMember> for Member {
             id: raw.id,
             name: raw.name,
             peer_urls: raw.peer_urls,
-            client_urls: raw.client_urls,
+            client_urls: local_last(raw.client_urls),
             learner: raw.learner,
         }
     }

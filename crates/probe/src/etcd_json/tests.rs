@@ -8,6 +8,12 @@ const MEMBERS: &str = r#"{"header":{"cluster_id":7271353197286862742,"member_id"
 {"ID":15982874738493873317,"name":"etcd3","peerURLs":["https://127.0.0.1:42380"],"clientURLS":["https://127.0.0.1:42379"]}]}"#;
 
 #[test]
+fn the_first_client_url_is_one_that_other_hosts_can_use() {
+    let both = MEMBERS.replace(r#"22379"]"#, r#"22379","https://192.168.0.2:2379"]"#);
+    assert_eq!(member_list(&both).unwrap().members[0].client_urls[0], "https://192.168.0.2:2379");
+}
+
+#[test]
 fn member_ids_are_unsigned_and_their_command_line_form_is_hexadecimal() {
     let list = member_list(MEMBERS).unwrap();
     assert_eq!(list.cluster_id, 7_271_353_197_286_862_742);

@@ -129,6 +129,18 @@ fn api_servers_and_kubeadm_config_that_lack_a_member_are_named() {
 }
 
 #[test]
+fn an_api_server_may_use_any_url_that_a_member_advertises() {
+    let mut case = case(&pods());
+    let views = case.status.hosts.values_mut().filter_map(|host| host.etcd.as_mut());
+    for view in views.filter_map(|etcd| etcd.own_view.as_mut().ok()) {
+        for member in view.members.iter_mut().flatten() {
+            member.client_urls.insert(0, member.client_urls[0].replace("10.0.0.", "10.0.9."));
+        }
+    }
+    assert!(!advice(&case).contains("sync-etcd-endpoints"), "{}", advice(&case));
+}
+
+#[test]
 fn etcd_on_hosts_that_the_inventory_lacks_is_unknown_and_not_lost() {
     let mut case = case(&pods());
     let empty = Some(EtcdHost { deployment: Some(Deployment::Kubeadm), ..EtcdHost::default() });
@@ -142,4 +154,22 @@ fn etcd_on_hosts_that_the_inventory_lacks_is_unknown_and_not_lost() {
     }
     assert_eq!(diagnosis(&case).verdict, Verdict::Unknown);
     assert_eq!(case.refused().rule, "I-02");
+
+    // The cluster once had stacked etcd.
+    let data = pods().status().hosts["node1"].etcd.clone().unwrap().data;
+    case.status.hosts[PLANES[0]].etcd.as_mut().unwrap().data = data;
+    assert_eq!(diagnosis(&case).verdict, Verdict::Unknown);
+    assert_eq!(case.refused().rule, "I-02");
+}
+
+#[test]
+fn control_planes_move_after_the_first_member_and_before_the_last() {
+    let mut case = case(&pods());
+    case.wanted.goal = Goal::Move;
+    for host in &mut case.wanted.hosts {
+        host.peer_url = host.peer_url.replace("10.0.0.", "10.9.9.");
+    }
+    let order = case.decided().kube.unwrap().moved.one_by_one;
+    assert_eq!(order[1..=PLANES.len()], PLANES, "{order:?}");
+    assert_eq!(order.len(), 3 + PLANES.len());
 }

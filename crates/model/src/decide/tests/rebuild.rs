@@ -86,7 +86,7 @@ fn one_host_is_made_from_the_backup_and_then_it_is_a_recovery() {
 }
 
 #[test]
-fn a_load_balancer_is_rebuilt_only_if_none_runs_on_its_host() {
+fn a_load_balancer_is_rebuilt_only_if_its_host_has_none() {
     let rebuilt = |change: fn(&mut KubeHost)| {
         let (mut case, mut found) = (lost(), bare());
         change(&mut found);
@@ -99,9 +99,10 @@ fn a_load_balancer_is_rebuilt_only_if_none_runs_on_its_host() {
     };
     let empty = rebuilt(|_| ()).unwrap();
     assert!(empty.balancer && !empty.kubelet && empty.programs == ["opened/lb.programs.tar"]);
-    assert_eq!(rebuilt(|it| it.processes.extend([("haproxy".to_owned(), 1)])), None);
+    assert_eq!(rebuilt(|it| it.proxy_upstreams = Some(Vec::new())), None);
+    assert_eq!(rebuilt(|it| it.facts.endpoint.has_other_balancer = true), None);
     let interrupted = rebuilt(|it| {
-        it.processes.insert("haproxy".to_owned(), 1);
+        it.proxy_upstreams = Some(Vec::new());
         it.rebuilding = true;
     });
     assert_eq!(interrupted, Some(empty));

@@ -83,6 +83,11 @@ impl PodSpec {
             .map(|it| text(&it["image"]))
     }
 
+    /// Whether the kubelet starts a container again, however it has ended.
+    pub(crate) fn always_restarts(&self) -> bool {
+        ["", "Always"].contains(&text(&self.0["spec"]["restartPolicy"]))
+    }
+
     /// Returns the memory limit of the first container, such as `512Mi`.
     pub(crate) fn memory_limit(&self) -> Option<String> {
         let limit = self.container().pointer("/resources/limits/memory")?;

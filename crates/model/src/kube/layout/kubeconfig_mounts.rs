@@ -2,6 +2,7 @@
 
 use super::KubeLayout;
 use crate::kube::adapt::file_name;
+use crate::kube::last_ran::PodSpec;
 
 /// The kubeconfigs in the configuration's directory. The administrator's is the first.
 const KUBECONFIGS: [&str; 5] =
@@ -14,10 +15,12 @@ const CONTROL_PLANE: [&str; 4] =
 impl KubeLayout {
     /// Returns the pod, its mount point and the file on the host, for each kubeconfig that a static pod other than the
     /// control plane's mounts. Of a mounted directory, those count that the manifest names, or else `admin.conf`.
+    /// A pod that would stay down after it has been stopped is left out.
     pub fn kubeconfig_mounts(&self) -> Vec<[String; 3]> {
         let files = KUBECONFIGS.map(|name| format!("{}/{name}", self.config_dir));
         let mut found = Vec::new();
-        for pod in self.distinct_pods().filter(|pod| !CONTROL_PLANE.contains(&&*pod.name)) {
+        let others = self.distinct_pods().filter(|pod| !CONTROL_PLANE.contains(&&*pod.name));
+        for pod in others.filter(|pod| pod.spec.as_ref().is_none_or(PodSpec::always_restarts)) {
             for (point, source) in &pod.mounts {
                 let Some(source) = source.as_deref().map(|it| it.trim_end_matches('/')) else {
                     continue;
@@ -53,7 +56,9 @@ mod tests {
             text: text.to_owned(),
             ..PodManifest::default()
         };
+        let job = "{kind: Pod, metadata: {name: job}, spec: {restartPolicy: OnFailure, containers: [{image: a}]}}";
         let pods = vec![
+            PodManifest { spec: PodSpec::parse(job), ..pod("job", "kubernetes", "") },
             pod("kube-vip", "kubernetes/super-admin.conf", ""),
             pod("named", "kubernetes/", "--kubeconfig=/in/kubelet.conf"),
             pod("unnamed", "kubernetes", ""),
