@@ -30,7 +30,8 @@ pub(crate) async fn a_members_file_comes_from_the_backup(cluster: &Rehearsal) {
     let (_store, backup) = back_up(cluster, "etcd,control-plane");
     let before = cluster.on(host, &format!("cat {file} && rm {file}")).await;
     let files = format!("files={file}");
-    cluster.rrecover(&["play", "restore-files", "--yes", "-e", &backup, "-e", &files]).exits(0);
+    let restore = ["play", "restore-files", "--yes", "-e", &backup, "-e", &files, "--limit", host];
+    cluster.rrecover(&restore).exits(0);
     assert_eq!(cluster.on(host, &format!("cat {file}")).await, before);
     cluster.wait_healthy().await.unwrap();
 }
