@@ -6,7 +6,7 @@
 # Runs after script.sh, ca.sh, endpoint.sh and api.sh, and prints sections as host.sh does. Prints certificates, but never their keys.
 : inputs "${api_port-} ${api_server_process-} ${data-} ${encryption-} ${known-} ${kubelet_kubeconfig-} ${kubelet_root-}"
 : inputs "${manifests-} ${namespace_prefix-} ${other_kubelet_units-} ${pod_log_dir-} ${runtime_root-} ${server_root-}"
-: inputs "${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-} ${helpers-}"
+: inputs "${certs-} ${endpoint_name-} ${server_ca-} ${server_unit-} ${shared_balancer-} ${helpers-}"
 : outputs "${patience-} ${restarting-} ${settled-}"
 
 # Prints `UNIT STATE` for each systemd unit. The state of one that does not exist is `absent`.

@@ -69,6 +69,9 @@ async fn week(seed: usize) {
         backups::a_first_backup_is_verified_and_rehearsed,
     );
     if combination.topology().has_dedicated_hosts() {
+        if combination.endpoint == Endpoint::LoadBalancer {
+            steps!(story, combination: grown::the_load_balancer_forgets_an_old_server);
+        }
         steps!(story, combination: hosts::a_dead_etcd_host_is_replaced);
     }
     steps!(story, combination: hosts::a_control_plane_is_replaced, hosts::the_worker_is_replaced);
@@ -97,7 +100,6 @@ async fn begins_on_pods() {
     let mut story = Story::begin(versions::between(V1_33, V1_33, combination.spec())).await;
     steps!(story, combination:
         first_contact::the_cluster_is_found_and_diagnosed,
-        grown::the_load_balancer_forgets_an_old_server,
         backups::a_first_backup_is_verified_and_rehearsed,
         hosts::a_dead_etcd_host_is_replaced,
         hosts::a_control_plane_is_replaced,

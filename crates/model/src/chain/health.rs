@@ -21,6 +21,9 @@ pub(crate) fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> V
             Verdict::DegradedQuorumKept
         };
     }
+    if crate::kube_view::unlisted_etcd(view).is_some() {
+        return Verdict::Unknown;
+    }
     if options.start_suffices(view) {
         return Verdict::QuorumLostRecoverable;
     }
@@ -32,11 +35,7 @@ pub(crate) fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> V
     }
     let seen = view.nodes.iter().any(EtcdNode::reached);
     let denied = view.nodes.iter().any(|node| node.denied().is_some());
-    if !seen
-        || denied
-        || !options.unknown(view).is_empty()
-        || crate::kube_view::unlisted_etcd(view).is_some()
-    {
+    if !seen || denied || !options.unknown(view).is_empty() {
         return Verdict::Unknown;
     }
     if with_data(view).is_empty() && view.nodes.iter().all(|node| may_salvage(node).is_none()) {

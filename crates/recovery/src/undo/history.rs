@@ -5,6 +5,7 @@
 use indexmap::IndexSet;
 use rrecover_base::error::Kind;
 use rrecover_model::decision::{Action, Decision, HostRepair, SalvagePlan, SnapshotFile};
+use rrecover_model::distribution::Distribution;
 use rrecover_playbook::event::Status;
 use rrecover_playbook::journal::{Invocation, Record, Run, State, Step, StepState};
 use serde_json::Value;
@@ -200,6 +201,9 @@ impl Round {
             && kube.joining.is_empty()
             && kube.forget.is_empty()
             && kube.moved.hosts.is_empty();
+        // The services of other distributions would not read the files that an undo puts back.
+        let is_kubeadms =
+            kube.renew.again.is_empty() || self.decision.distribution() == Distribution::Kubespray;
         match action {
             Action::Restore if !self.followed && !self.began_to_destroy(run) => {
                 Some(Change::Nothing)
@@ -209,7 +213,7 @@ impl Round {
                 Some(Change::Permanent)
             }
             Action::Restore => Some(Change::Data),
-            Action::Renew if etcd.embedded.is_none() && kube.renew.again.is_empty() => None,
+            Action::Renew if etcd.embedded.is_none() && is_kubeadms => None,
             Action::Repair | Action::Follow | Action::Join if same_hosts => None,
             Action::Nothing | Action::Approve | Action::Tidy => Some(Change::Nothing),
             _ => Some(Change::Permanent),
