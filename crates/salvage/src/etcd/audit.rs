@@ -30,6 +30,10 @@ pub(super) struct Trace {
     pub(super) is_logged: bool,
     /// The revision that the condition of that entry names, or 0 if it names none; `None` without a condition.
     pub(super) expected: Option<i64>,
+    /// While `last` is that entry's record: a revision after which it was first written.
+    after: Option<i64>,
+    /// Whether a later write has failed only if that record has the revision that it first had.
+    pub(super) is_contested: bool,
     /// Whether the log has deleted it.
     pub(super) is_deleted: bool,
     /// Whether a write followed whose condition could not be evaluated.
@@ -154,10 +158,9 @@ impl Audit {
                         && !self.traces[key].is_logged
                         && own.is_some_and(|id| store.records[id].digest == record.digest)
                     {
-                        let found = Trace::at(store, own);
-                        let passed = found.passed.min(self.named);
-                        let expected = condition.expected();
-                        self.traces[key] = Trace { is_logged: true, passed, expected, ..found };
+                        let (expected, after) = (condition.expected(), Some(self.named));
+                        self.traces[key] =
+                            Trace { is_logged: true, expected, after, ..Trace::at(store, own) };
                     } else if self.write(key, condition, Some(store.records.len())) {
                         self.traces[key].is_guess = is_new
                             && matches!(condition, Condition::At(at) if at > 0 || record.lease != 0);
@@ -184,7 +187,10 @@ impl Audit {
             Condition::At(revision) if revision > trace.passed && !trace.is_deleted => {
                 trace.passed = revision;
             }
-            Condition::At(_) => return false,
+            Condition::At(revision) => {
+                trace.is_contested |= trace.after.is_some_and(|after| revision > after);
+                return false;
+            }
             Condition::Unknown => {
                 trace.is_unsure = true;
                 // The write may have created the key again.
@@ -192,6 +198,7 @@ impl Audit {
                 return false;
             }
         }
+        trace.after = None;
         (trace.last, trace.is_deleted, trace.is_guess) = (record, record.is_none(), false);
         true
     }

@@ -171,7 +171,7 @@ impl<'a> Evidence<'a> {
     fn is_certain(&self, store: &Store, id: RecordId, trace: &Trace) -> bool {
         let Record { revision: Revision { main, .. }, quality, .. } = store.records[id];
         let may_have_failed = trace.expected.is_some_and(|revision| revision < self.outdated);
-        if !self.is_log_complete || trace.is_unsure || may_have_failed {
+        if !self.is_log_complete || trace.is_unsure || trace.is_contested || may_have_failed {
             return false;
         }
         if main >= self.covered {
