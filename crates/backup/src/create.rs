@@ -1,5 +1,6 @@
 //! Creates a backup: decides what to save from each host, and records the parts that are missing.
 
+use super::ca_keys::Authorities;
 use super::console::{Console, Transfer};
 use super::images::Export;
 use super::manifest::WITH_SQLITE;
@@ -83,6 +84,7 @@ impl BackupCreator<'_> {
         if tags.contains(&Tag::Programs) {
             self.programs(wanted, &mut manifest).await?;
         }
+        Authorities::write(self.archive.store, self.archive.id, self.status.authorities()).await?;
         Ok(manifest)
     }
 

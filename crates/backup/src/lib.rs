@@ -10,6 +10,7 @@
 mod archive;
 mod aws;
 mod binaries;
+mod ca_keys;
 mod changes;
 mod console;
 mod containers;
@@ -48,6 +49,7 @@ mod verify;
 pub use self::object_store::Access;
 pub use archive::Archive;
 pub use binaries::{BorrowedEtcd, binaries_next_to};
+pub use ca_keys::fetch_older_keys;
 pub use changes::{
     Burst, Entry, EtcdHosts, Follower, Log, Point, Replay, Shown, recorded, time, utc,
 };

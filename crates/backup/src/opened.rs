@@ -1,7 +1,8 @@
 //! Reads and verifies a fetched backup: a local directory with the decrypted parts and their manifest.
 
+use super::ca_keys::{keys_of, older_keys};
 use super::encryption::Passed;
-use super::saved_files::{ca_keys, list};
+use super::saved_files::list;
 use super::{BackupError, Content, MANIFEST, Manifest, Part};
 use rrecover_model::decision::{OpenedBackup, OpenedHost, SnapshotFile};
 use std::fs::File;
@@ -31,6 +32,7 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
         id: manifest.id.clone(),
         taken_at: manifest.taken_at.clone(),
         cluster_uid: manifest.cluster_uid.clone(),
+        ca_keys: older_keys(&manifest, directory),
         ..OpenedBackup::default()
     };
     for part in &manifest.parts {
@@ -47,7 +49,7 @@ pub fn opened(directory: &Path) -> Result<OpenedBackup, BackupError> {
             Content::EtcdV2 | Content::Packages | Content::Containers => {}
             Content::Files => {
                 let archive = list(Path::new(&path)).unwrap_or_default();
-                backup.ca_keys.extend(ca_keys(&part.host, &archive));
+                backup.ca_keys.extend(keys_of(&part.host, &archive));
                 let known = manifest.hosts.iter().find(|host| host.host == part.host);
                 backup.hosts.push(OpenedHost {
                     host: part.host.clone(),

@@ -1,5 +1,6 @@
 //! Lists backups, and removes those that the retention policy no longer keeps.
 
+use super::ca_keys::{Authorities, last_copies};
 use super::changes::Timeline;
 use super::{Backup, BackupError, Content, Manifest, Part, Store, Trusted};
 use futures_util::{StreamExt as _, stream};
@@ -77,7 +78,7 @@ impl Retention {
     }
 }
 
-/// The same with backups kept by age. Also deletes the recorded changes that no backup is left for, and returns how many
+/// The same with backups kept by age, and the last that has a CA's key. Also deletes the recorded changes that no backup is left for, and returns how many
 /// objects those were. A `check` deletes nothing.
 pub async fn prune_by(
     store: &Store,
@@ -87,9 +88,19 @@ pub async fn prune_by(
 ) -> Result<(Pruned, usize), BackupError> {
     let keep = retention.last;
     let (mut ids, mut backups, mut left) = (Vec::new(), Vec::new(), Vec::new());
+    let mut authorities = Vec::new();
     for Listed { id, backup } in list(store).await? {
         let backup = match backup {
-            Ok(backup) => trusted.check(&id, &backup.signer).map(|()| Some(backup)),
+            Ok(backup) => {
+                match (trusted.check(&id, &backup.signer), Authorities::read(&backup).await) {
+                    (_, Err(error)) if error.is_of_store() => return Err(error),
+                    (Err(error), _) | (_, Err(error)) => Err(error),
+                    (Ok(()), Ok(list)) => {
+                        authorities.push((backup.manifest.clone(), list));
+                        Ok(Some(backup))
+                    }
+                }
+            }
             Err(error) if error.is_of_store() => return Err(error),
             Err(error) if error.is_damage() => Ok(None),
             Err(error) => Err(error),
@@ -108,8 +119,11 @@ pub async fn prune_by(
         Some((*id, manifest.as_ref()?.taken_at.parse::<Timestamp>().ok()?.as_second(), held.len()))
     });
     let by_age = retention.by_age(&dated.collect::<Vec<_>>());
-    let old = superseded(&states, keep).into_iter().filter(|id| !by_age.contains(id));
-    let removed: Vec<String> = old.map(str::to_owned).collect();
+    let mut old = superseded(&states, keep);
+    old.retain(|id| !by_age.contains(id));
+    let with_keys = last_copies(&authorities, |id| !old.contains(&id));
+    old.retain(|id| !with_keys.contains(id));
+    let removed: Vec<String> = old.into_iter().map(str::to_owned).collect();
     for id in removed.iter().filter(|_| !check) {
         store.remove(id).await?;
     }

@@ -1,16 +1,15 @@
 //! Decrypts the hosts' files of a backup, and lists them for a diagnosis or a repair.
 
+use super::ca_keys::{fetch_older_keys, keys_of, older_keys};
 use super::{Backup, Content, Identities, Manifest, Part, Store, Temporary, Trusted};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::kube::last_ran::{Record, digest};
 use rrecover_model::kube::saved::{HostArchive, SavedFiles};
-use rrecover_probe::{certificate, describe, manifest};
+use rrecover_probe::{describe, manifest};
 use std::borrow::Cow;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
-use tokio::io::AsyncWriteExt as _;
 
 /// The size up to which a file is read, in bytes.
 const LARGEST_FILE: u64 = 128 << 10;
@@ -36,13 +35,16 @@ impl RepairSource {
     pub async fn files(&self, with_programs: bool) -> Result<(SavedFiles, Manifest), Failure> {
         let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
         let mut saved = SavedFiles { taken_at: backup.manifest.taken(), ..SavedFiles::default() };
+        let directory = self.directory.path();
+        fetch_older_keys(&self.store, (&self.trusted, &self.identities), &self.id, directory).await;
+        saved.ca_keys = older_keys(&backup.manifest, directory);
         for part in &backup.manifest.parts {
             match part.content {
                 Content::Files => {
                     let host = backup.manifest.hosts.iter().find(|host| host.host == part.host);
                     let address = host.and_then(|host| host.address.clone());
                     let archive = HostArchive { address, ..self.decrypt(&backup, part).await? };
-                    saved.ca_keys.extend(ca_keys(&part.host, &archive));
+                    saved.ca_keys.extend(keys_of(&part.host, &archive));
                     saved.hosts.insert(part.host.clone(), archive);
                 }
                 Content::Programs if with_programs => {
@@ -80,12 +82,7 @@ impl RepairSource {
 
     async fn open(&self, backup: &Backup<'_>, part: &Part) -> Result<PathBuf, Failure> {
         let path = self.directory.path().join(part.opened());
-        let unusable = |error| unusable(&path, &error);
-        if !path.exists() {
-            let mut file = super::download::create(&path).await.map_err(unusable)?;
-            backup.fetch(part, &self.identities, &mut file).await?;
-            file.flush().await.map_err(unusable)?;
-        }
+        backup.fetch_once(part, &self.identities, &path).await?;
         Ok(path)
     }
 }
@@ -98,16 +95,6 @@ fn unusable(path: &Path, error: &io::Error) -> Failure {
 pub fn files_in(manifest: &Manifest, directory: &Path) -> Vec<HostArchive> {
     let parts = manifest.parts.iter().filter(|part| part.content == Content::Files);
     parts.filter_map(|part| list(&directory.join(part.opened())).ok()).collect()
-}
-
-/// Returns the CA keys in the archive of `host`: those that are stored next to their certificates.
-pub(super) fn ca_keys(host: &str, archive: &HostArchive) -> Vec<CaKey> {
-    let is_regular = |path: &str| archive.entries.get(Path::new(path)) == Some(&None);
-    let texts = archive.contents.iter().filter(|(path, _)| is_regular(path));
-    let cas = texts.filter_map(|(path, file)| certificate(path, file.text.as_ref()?));
-    let keys = cas.filter(|ca| ca.authority.is_some()).filter_map(|ca| CaKey::next_to(&ca, host));
-    let keys = keys.filter(|it| is_regular(&it.key));
-    keys.map(|key| CaKey { archive: Some(archive.path.clone()), ..key }).collect()
 }
 
 /// Returns the start of a host's archive of files: its record, as the comment of a pax global header. `tar` ignores such

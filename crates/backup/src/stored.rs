@@ -5,10 +5,12 @@ use super::{
     BackupError, Identities, MANIFEST, Manifest, ManifestAuthor, Part, REHEARSED, SIGNATURE, Store,
     Trusted,
 };
+use bytes::Bytes;
 use futures_util::io::{AsyncRead, AsyncReadExt as _};
 use futures_util::{StreamExt as _, TryStreamExt as _};
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
 /// What is read at once.
@@ -88,6 +90,14 @@ impl<'a> Backup<'a> {
         self.objects.contains_key(REHEARSED) && self.manifest.missing.is_empty()
     }
 
+    /// Reads an object next to the manifest; `None` if the backup has none of that name.
+    pub(super) async fn small_object(&self, name: &str) -> Result<Option<Bytes>, BackupError> {
+        if !self.objects.contains_key(name) {
+            return Ok(None);
+        }
+        self.store.read(&self.manifest.id, name).await.map(Some)
+    }
+
     /// Reads a part as it is stored and compares its digest: needs no key.
     pub async fn check(&self, part: &Part) -> Result<(), BackupError> {
         let mut stream = Box::pin(self.store.download(&self.manifest.id, &part.name).await?);
@@ -121,6 +131,28 @@ impl<'a> Backup<'a> {
             // A damaged part may look like one of another key: what is true is said first.
             Err(error) => self.check(part).await.and(Err(error)),
         }
+    }
+
+    /// Decrypts a part into a file that only this user reads, unless it exists. After a failure it does not.
+    pub(super) async fn fetch_once(
+        &self,
+        part: &Part,
+        identities: &Identities,
+        path: &Path,
+    ) -> Result<(), BackupError> {
+        if path.exists() {
+            return Ok(());
+        }
+        let unwritten = |error| BackupError::Unwritten {
+            name: part.name.clone(),
+            reason: format!("`{}`: {error}", path.display()),
+        };
+        let mut file = super::download::create(path).await.map_err(unwritten)?;
+        let fetched = self.fetch(part, identities, &mut file).await;
+        if fetched.is_err() {
+            std::fs::remove_file(path).map_err(unwritten)?;
+        }
+        fetched
     }
 
     async fn pour(

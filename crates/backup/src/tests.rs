@@ -1,5 +1,6 @@
 //! Tests backups in a directory: finding the newest, pruning, and the errors for backups that cannot be opened.
 
+mod ca_keys;
 mod images;
 
 use super::*;

@@ -2,10 +2,10 @@
 
 use crate::decision::WantedCluster;
 use crate::kube::adapt::other_half;
-use crate::kube::ca_key::CaKey;
+use crate::kube::ca_key::{Authority, CaKey};
 use crate::kube::status::Certificate;
 use crate::status::{ClusterStatus, EtcdHost, HostStatus};
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 impl EtcdHost {
     /// Returns the CA that the member trusts for its peers.
@@ -14,6 +14,25 @@ impl EtcdHost {
         all.clone()
             .find(|it| it.authority.is_some())
             .or_else(|| all.next().filter(|_| all.len() > 0))
+    }
+}
+
+impl ClusterStatus {
+    /// Returns the CAs that the hosts trust.
+    pub fn authorities(&self) -> Vec<Authority> {
+        let keys: Vec<CaKey> =
+            self.hosts.iter().flat_map(|(name, host)| on_host(name, host)).collect();
+        let certificates = self.hosts.values().flat_map(|host| {
+            let of_kube = host.kube().into_iter().flat_map(|kube| &kube.certificates);
+            host.etcd.as_ref().and_then(EtcdHost::ca).into_iter().chain(of_kube)
+        });
+        let cas = certificates.filter_map(|ca| Some((ca.authority.as_ref()?, &ca.common_name)));
+        let authority = |(identity, name): (&String, &String)| {
+            let copies = keys.iter().filter(|key| key.identity == *identity);
+            let hosts_with_key = copies.map(|key| key.host.clone()).collect();
+            Authority { name: name.clone(), identity: identity.clone(), hosts_with_key }
+        };
+        cas.collect::<BTreeMap<_, _>>().into_iter().map(authority).collect()
     }
 }
 

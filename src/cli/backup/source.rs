@@ -5,7 +5,8 @@ use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use clap::Args;
 use rrecover_backup::{
     Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Settings, Source, Store,
-    Survey, Temporary, Trusted, complete, download, inspect, manifest_in, opened, recorded,
+    Survey, Temporary, Trusted, complete, download, fetch_older_keys, inspect, manifest_in, opened,
+    recorded,
 };
 use rrecover_base::error::{Failure, Kind};
 use rrecover_recovery::screen::Screen;
@@ -123,8 +124,10 @@ impl Unlocked {
             let chosen = backup(&self.store, &self.trusted, id, screen).await?;
             download(&chosen, &self.identities, into, screen).await?
         };
+        let manifest = manifest_in(into)?;
+        fetch_older_keys(&self.store, (&self.trusted, &self.identities), &manifest.id, into).await;
         if at != Some(Point::Latest) {
-            self.warn_of_unused(&manifest_in(into)?, screen).await;
+            self.warn_of_unused(&manifest, screen).await;
         }
         Ok(said)
     }

@@ -386,7 +386,7 @@ fn ready(
             names(joiners)
         );
         return Err(RefusalBuilder::new("I-19", reason)
-            .remedy(signers::from_backup())
+            .remedy(signers::from_backup(view))
             .remedy("or restore the CA key on an etcd host, from a powered-off host")
             .ways([elsewhere.by(option)])
             .remedy("a new CA is never created while members trust the old one"));

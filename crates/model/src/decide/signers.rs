@@ -15,7 +15,10 @@ use crate::status::Reach;
 use indexmap::IndexMap;
 
 /// The advice for a CA whose key is on no reachable host.
-pub(super) fn from_backup() -> Remedy {
+pub(super) fn from_backup(view: &EtcdView<'_>) -> Remedy {
+    if view.wanted.saved_files.is_some() {
+        return Remedy::from("the key was not found in the backups either");
+    }
     Remedy::from("if a backup has the key, sign with that").by("--identity BACKUP-KEY")
 }
 
@@ -107,7 +110,8 @@ fn successors<'h>(
             || wanted.hosts.iter().any(|it| it.host == host && it.declared_broken)
             || wanted.nodes.iter().any(|it| it.host == host && it.declared_broken)
     };
-    let mut old: Vec<&str> = keys.iter().map(|key| key.host.as_str()).collect();
+    let held = keys.iter().filter(|key| !key.is_withdrawn);
+    let mut old: Vec<&str> = held.map(|key| key.host.as_str()).collect();
     old.sort_unstable();
     old.dedup();
     let (same, new): (Vec<&str>, Vec<&str>) = joining.iter().partition(|host| old.contains(host));

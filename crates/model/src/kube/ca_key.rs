@@ -20,6 +20,20 @@ pub struct CaKey {
     pub key: String,
     /// The path of that host's archive on this machine, if the key is in a backup.
     pub archive: Option<String>,
+    /// Whether a newer backup shows that the host has lost the key or left the cluster, so that it has no successor.
+    #[serde(skip)]
+    pub is_withdrawn: bool,
+}
+
+/// One of the cluster's CAs.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Authority {
+    /// The CA's common name.
+    pub name: String,
+    /// What identifies the CA: see [`Certificate::identity`].
+    pub identity: String,
+    /// The hosts that have its private key.
+    pub hosts_with_key: Vec<String>,
 }
 
 impl CaKey {
@@ -36,6 +50,7 @@ impl CaKey {
             certificate: ca.path.clone(),
             key,
             archive: None,
+            is_withdrawn: false,
         }
     }
 }

@@ -105,7 +105,7 @@ impl<'a> Ending<'_, 'a> {
             self.of_etcd(host, &due, &mut renew);
             for one in due.iter().filter(|one| one.issuer() == Issuer::Installer) {
                 if !self.authorities_of(one).any(|authority| authority.has_key) {
-                    return Err(of_installer(one));
+                    return Err(of_installer(self.view, one));
                 }
                 renew.again.entry(host.to_owned()).or_default().push(one.path.clone());
                 renew.authorities = self.authorities_with_keys();
@@ -314,8 +314,10 @@ impl<'a> Ending<'_, 'a> {
                 let mut cas = self.hosts().flat_map(|(_, kube)| &kube.certificates);
                 let ca = cas.find(|it| it.issuer() == Issuer::Nobody && it.authority() == "ca");
                 let saved = ca.and_then(|ca| signers::keys_of(self.view, ca).into_iter().next());
-                let lost =
-                    || no_key("ca.key").remedy("or replace the CA: `rrecover play replace-ca`");
+                let lost = || {
+                    no_key(self.view, "ca.key")
+                        .remedy("or replace the CA: `rrecover play replace-ca`")
+                };
                 renew.ca_key = Some(saved.ok_or_else(lost)?);
             }
         }
@@ -324,7 +326,7 @@ impl<'a> Ending<'_, 'a> {
             let keys = signers::etcd_keys(self.view, renew.etcd_ca_host.as_deref());
             if renew.etcd_ca_host.is_none() {
                 renew.etcd_ca_key =
-                    Some(keys.first().cloned().ok_or_else(|| no_key("ca-key.pem"))?);
+                    Some(keys.first().cloned().ok_or_else(|| no_key(self.view, "ca-key.pem"))?);
             }
             self.one_authority()?;
             let members = self.view.roles.members();
@@ -341,13 +343,13 @@ impl<'a> Ending<'_, 'a> {
 }
 
 /// Builds the refusal for an installer-issued certificate that can't be renewed because no host has the CA key.
-fn of_installer(one: &Certificate) -> RefusalBuilder {
+fn of_installer(view: &EtcdView<'_>, one: &Certificate) -> RefusalBuilder {
     let issues =
         |own: &Conventions| own.certificates.iter().any(|place| one.path.starts_with(place));
     let strategy = Distribution::find(issues).unwrap_or_default().strategy();
     let advice = (strategy.advice)(Topic::LostCaKey { certificate: &one.path });
     let is_pem = one.path.rsplit('.').next() == Some("pem");
-    no_key(if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
+    no_key(view, if is_pem { "kube-ca-key.pem" } else { "ca.key" }).ways(advice.map(Remedy::from))
 }
 
 /// Returns the validity period of the CA that a member trusts. Callers compare these periods to tell CAs apart.
@@ -357,9 +359,9 @@ fn authority(node: &EtcdNode<'_>) -> Option<(i64, i64)> {
     Some((ca.not_before, ca.not_after))
 }
 
-fn no_key(file: &str) -> RefusalBuilder {
+fn no_key(view: &EtcdView<'_>, file: &str) -> RefusalBuilder {
     RefusalBuilder::new("I-19", format!("no reachable host has the CA key `{file}`"))
-        .remedy(signers::from_backup())
+        .remedy(signers::from_backup(view))
         .remedy("or restore the CA key on one host, from a powered-off host")
 }
 

@@ -39,7 +39,7 @@ impl Ending<'_, '_> {
                 );
                 return Err(RefusalBuilder::new("P18", reason)
                     .seen([format!("{} {}", one.path, one.expiry(self.kube_view.now()))])
-                    .remedy(signers::from_backup())
+                    .remedy(signers::from_backup(self.view))
                     .remedy(
                         "or have the certificates signed elsewhere: `kubeadm certs generate-csr`",
                     ));

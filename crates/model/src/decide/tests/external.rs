@@ -101,6 +101,21 @@ fn the_backup_signs_for_the_successor_of_the_only_host_with_the_key() {
 }
 
 #[test]
+fn a_key_that_only_an_older_backup_has_signs_and_stays_off_the_hosts() {
+    let mut case = case(&pods().dead("node1").declared("node1").fresh("node4"));
+    case.wanted.saved_keys = vec![CaKey { is_withdrawn: true, ..saved_key() }];
+    let etcd = case.decided().etcd;
+    assert!(etcd.ca_key.is_some() && etcd.ca_key_copies.is_empty());
+}
+
+#[test]
+fn the_authorities_name_the_hosts_with_their_keys() {
+    let status = case(&pods().etcd("node3", |etcd| etcd.has_ca_key = true)).status;
+    let [ca] = &status.authorities()[..] else { panic!("{:?}", status.authorities()) };
+    assert_eq!(ca.hosts_with_key, ["node1", "node3"]);
+}
+
+#[test]
 fn without_any_key_the_advice_is_the_backup() {
     let case = case(&pods().dead("node1").declared("node1").fresh("node4"));
     let decided = format!("{:?}", crate::decide(&case.wanted, &case.status));
