@@ -34,8 +34,11 @@ impl Member {
 pub struct StoredMember {
     /// The member ID.
     pub id: u64,
-    /// The member's name; empty if the member never started.
+    /// The member's name; empty if the member never started. etcd 3.5 may also fail to store it.
     pub name: String,
+    /// The member's peer URLs.
+    #[serde(default)]
+    pub peer_urls: Vec<String>,
     /// Whether the database records the member as a learner.
     pub learner: bool,
     /// Whether the database also lists the member as removed.

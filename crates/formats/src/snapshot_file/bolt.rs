@@ -163,9 +163,10 @@ impl<'a> Database<'a> {
 
     /// The members that it has, in the order of their ids' hexadecimal digits.
     pub fn members(&mut self) -> Result<Vec<StoredMember>, BoltError> {
-        let stored = |(Member { id, name, learner, .. }, removed)| StoredMember {
+        let stored = |(Member { id, name, peer_urls, learner, .. }, removed)| StoredMember {
             id,
             name,
+            peer_urls,
             learner,
             removed,
         };

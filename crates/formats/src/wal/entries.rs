@@ -42,7 +42,8 @@ pub struct Entries {
     is_cut: bool,
     /// Whether the last segment is blank or full.
     lacks_segment: bool,
-    commit: u64,
+    /// The Raft index up to which the entries are known to be committed.
+    pub commit: u64,
     segments: usize,
 }
 

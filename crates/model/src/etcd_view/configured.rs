@@ -5,7 +5,7 @@ use crate::goal::Goal;
 use crate::paths::Deployment;
 use crate::replica::{Replica, stragglers};
 use crate::status::{ClusterStatus, EtcdHost, HostStatus, Member};
-use crate::url::same_url;
+use crate::url::{same_url, share_url};
 use std::collections::BTreeMap;
 
 /// Returns the member list that most hosts with data are configured with. It may be outdated.
@@ -20,12 +20,8 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         // A restore writes the configuration last, so prefer the member list in the restore record.
         let restored = Replica { host: name, etcd }.unused_restore();
         let mut list = restored.map_or(&config.initial_cluster, |record| &record.members).clone();
-        // Drop the members that the database no longer lists: they were removed after the configuration was written.
-        if let Some(stored) = etcd.stored_members.as_ref().filter(|_| restored.is_none()) {
-            let is_stored = |name: &String| stored.iter().any(|one| one.name == *name);
-            if is_stored(&config.name) && stored.iter().all(|one| !one.name.is_empty()) {
-                list.retain(|(name, _)| is_stored(name));
-            }
+        if restored.is_none() {
+            list.retain(|member| !is_removed(etcd, member));
         }
         list.retain(|(_, url)| !has_left(wanted, etcd, url));
         list.sort();
@@ -70,13 +66,29 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     members
 }
 
-/// Whether the snapshot shows that a member in the manifest of a pod without data was removed. That list is as old as the
-/// pod's own member, so a snapshot with that member is newer.
+/// Whether a host's log, or else its database, shows that a member was removed after the configuration was written. They
+/// show nothing before they have the host's own member.
+fn is_removed(etcd: &EtcdHost, (name, url): &(String, String)) -> bool {
+    let Some(own) = &etcd.config else { return false };
+    let has = |urls: &[String], url: &String| urls.iter().any(|it| same_url(it, url));
+    if let Some(logged) = etcd.salvage.as_ref().and_then(|it| it.peer_urls.as_ref()) {
+        return share_url(logged, &own.peer_urls) && !has(logged, url);
+    }
+    let stored = etcd.stored_members.as_deref().unwrap_or_default();
+    stored.iter().any(|it| it.name == own.name || share_url(&it.peer_urls, &own.peer_urls))
+        && stored.iter().all(|it| {
+            let is_named = !it.name.is_empty() || !it.peer_urls.is_empty();
+            is_named && it.name != *name && !has(&it.peer_urls, url)
+        })
+}
+
+/// Whether the snapshot shows that a member in the manifest of a pod without a readable database was removed. That list is
+/// as old as the pod's own member, so a snapshot with that member is newer.
 fn has_left(wanted: &WantedCluster, etcd: &EtcdHost, peer_url: &str) -> bool {
     let saved = wanted.snapshot.iter().flat_map(|it| &it.peer_urls);
     let is_saved = |url: &str| saved.clone().any(|it| same_url(it, url));
     is_pod(etcd)
-        && !etcd.has_data()
+        && (!etcd.has_data() || etcd.stored_members.is_none())
         && etcd.config.iter().flat_map(|it| &it.peer_urls).any(|own| is_saved(own))
         && !is_saved(peer_url)
         && wanted.hosts.iter().all(|it| !same_url(&it.peer_url, peer_url))

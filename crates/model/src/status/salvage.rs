@@ -13,6 +13,9 @@ pub struct Salvage {
     pub unexamined: Option<String>,
     /// What can be had from them; `None` if nothing.
     pub found: Option<Salvaged>,
+    /// The peer URLs of etcd's members at the end of the write-ahead log, if the files show them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peer_urls: Option<Vec<String>>,
 }
 
 /// A sound database on this machine that was built from the files.

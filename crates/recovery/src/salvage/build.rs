@@ -59,10 +59,10 @@ impl Session {
             result.map(|result| (result, temporary))
         };
         match built.await {
-            Ok(((damage, found), temporary)) => {
+            Ok(((damage, found, peer_urls), temporary)) => {
                 let is_database_damaged = damage.database.is_some() && !files.is_sqlite;
                 let damage = damage.database.into_iter().chain(damage.log).collect();
-                let salvage = Salvage { damage, unexamined: None, found };
+                let salvage = Salvage { damage, unexamined: None, found, peer_urls };
                 Examined { of, salvage, is_database_damaged, _directory: Some(temporary) }
             }
             Err(why) => {
@@ -90,18 +90,24 @@ impl Work<'_> {
         tokio::task::spawn_blocking(work).await.map_err(text)
     }
 
-    async fn salvage(&self, status: &ClusterStatus) -> Result<(Damage, Option<Salvaged>), String> {
+    async fn salvage(
+        &self,
+        status: &ClusterStatus,
+    ) -> Result<(Damage, Option<Salvaged>, PeerUrls), String> {
         let Files { host, paths, is_sqlite, .. } = self.files;
         let (fingerprint, bytes) =
             self.copier(host).await?.copy_all(self.files, &self.directory).await?;
         self.screen.moving(&format!("Reading the data of {host}"), Some(bytes));
-        let result =
-            if *is_sqlite { self.blocking(of_sqlite).await? } else { self.of_etcd(status).await? };
+        let (result, peer_urls) = if *is_sqlite {
+            (self.blocking(of_sqlite).await?, None)
+        } else {
+            self.of_etcd(status).await?
+        };
         // Only the result is needed from here on.
         let _ = std::fs::remove_file(self.directory.join("db"));
         let (salvaged, snapshot) = match result {
             Ok(result) => result,
-            Err(salvage::Error::Nothing(damage)) => return Ok((damage, None)),
+            Err(salvage::Error::Nothing(damage)) => return Ok((damage, None, peer_urls)),
             Err(error) => {
                 return Err(format!("{error}; TMPDIR needs space for three times the database"));
             }
@@ -110,17 +116,16 @@ impl Work<'_> {
             salvaged.doubt.as_ref().map(|reason| self.report(&salvaged, reason)).transpose()?;
         let salvage::Salvaged { damage, source, revision, last_entry, .. } = salvaged;
         let paths = paths.clone();
-        Ok((
-            damage,
-            Some(Salvaged { snapshot, source, revision, last_entry, holes, paths, fingerprint }),
-        ))
+        let found = Salvaged { snapshot, source, revision, last_entry, holes, paths, fingerprint };
+        Ok((damage, Some(found), peer_urls))
     }
 
-    async fn of_etcd(&self, status: &ClusterStatus) -> Result<Built, String> {
+    async fn of_etcd(&self, status: &ClusterStatus) -> Result<(Built, PeerUrls), String> {
         let read = |at: &Path, options: Options<'_>| {
-            Member::read(&at.join("db"), &at.join("log"), options)
+            let member = Member::read(&at.join("db"), &at.join("log"), options)?;
+            member.peer_urls(&at.join("log")).map(|urls| (member, urls))
         };
-        let mut member = self.blocking(read).await?.map_err(text)?;
+        let (mut member, peer_urls) = self.blocking(read).await?.map_err(text)?;
         for (number, base) in self.bases(status)?.into_iter().enumerate() {
             if !member.needs_copy() {
                 break;
@@ -147,6 +152,7 @@ impl Work<'_> {
             Ok((salvaged, snapshot_file::inspect(&path).map_err(io::Error::other)?))
         })
         .await
+        .map(|built| (built, peer_urls))
     }
 
     /// Lists the older copies that the log may continue, those that are cheapest to get first.
@@ -237,6 +243,8 @@ enum Base {
     Backup,
 }
 
+/// Those of etcd's members, if its files show them.
+type PeerUrls = Option<Vec<String>>;
 type Built = Result<(salvage::Salvaged, SnapshotFile), salvage::Error>;
 
 /// Salvages SQLite into an archive like that of a backup.

@@ -19,10 +19,12 @@ const LISTING: Duration = Duration::from_secs(300);
 const ATTEMPTS: usize = 3;
 
 /// Prints the fingerprint, then `BYTES MTIME PATH` for each file. `.broken` is a segment before etcd repaired it.
+/// Raft's snapshots have the members; a large one also has the data of etcd's API v2, and is left out.
 const LIST: &str = r#"fingerprint "$database" "$log"
 for file in "$database" "$log" "$log"/*.wal "$log"/*.wal.broken; do
     [ ! -f "$file" ] || stat -L -c '%s %Y %n' -- "$file" || exit
-done"#;
+done
+find -L "${database%/*}" -maxdepth 1 -name '*.snap' -size -1024k -exec stat -L -c '%s %Y %n' -- {} + 2>/dev/null || :"#;
 
 /// The files of one host's datastore.
 pub(super) struct Files {

@@ -28,7 +28,7 @@ pub(super) struct Entry {
     pub(super) index: u64,
     pub(super) request: Request,
     place: Place,
-    bytes: Bytes,
+    pub(super) bytes: Bytes,
 }
 
 impl Entry {

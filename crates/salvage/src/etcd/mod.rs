@@ -7,6 +7,7 @@ mod audit;
 mod exact;
 mod holes;
 mod log;
+mod members;
 mod page;
 mod replay;
 mod request;
@@ -72,6 +73,15 @@ impl Member {
             }
         }
         Ok(Self { store, scan, log, exact })
+    }
+
+    /// Returns the peer URLs of the cluster's members; `None` if the log and the `.snap` files in `directory` do not
+    /// show them.
+    ///
+    /// # Errors
+    /// A file on this machine cannot be read.
+    pub fn peer_urls(&self, directory: &Path) -> io::Result<Option<Vec<String>>> {
+        members::peer_urls(&self.store, &self.log, directory)
     }
 
     /// Whether an older copy of the database could make the salvage exact.

@@ -7,12 +7,12 @@ use prost::{Message, Oneof};
 
 /// Raft's `Entry`.
 #[derive(Message)]
-struct Entry {
+pub(super) struct Entry {
     /// 0 unless the entry changes the members.
     #[prost(int32, tag = "1")]
-    kind: i32,
+    pub(super) kind: i32,
     #[prost(bytes = "bytes", tag = "4")]
-    data: Bytes,
+    pub(super) data: Bytes,
 }
 
 /// The field that only requests of etcd's API v2 have.

@@ -300,7 +300,7 @@ fn what_is_due_soon_is_no_all_clear() {
 
 /// A member that a database has, and whether also among the removed ones.
 fn stored(id: u64, removed: bool) -> Vec<StoredMember> {
-    vec![StoredMember { id, name: format!("etcd{id}"), learner: false, removed }]
+    vec![StoredMember { id, name: format!("etcd{id}"), removed, ..StoredMember::default() }]
 }
 
 /// A database of so many bytes, with a quota of 100.

@@ -53,8 +53,7 @@ fn kubelets_without_a_certificate_that_holds_are_let_in() {
 #[test]
 fn a_stopped_member_is_recognized_by_the_members_in_its_database() {
     let may_start = |stored: [u64; 3], revision: i64| {
-        let member =
-            |id| StoredMember { id, name: format!("{id:x}"), learner: false, removed: false };
+        let member = |id| StoredMember { id, name: format!("{id:x}"), ..StoredMember::default() };
         let lab = planes().stopped_at("node2", revision).etcd("node2", |etcd| {
             etcd.config = None;
             etcd.stored_members = Some(stored.map(member).to_vec());

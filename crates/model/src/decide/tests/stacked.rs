@@ -7,7 +7,7 @@ use super::{cases, decision};
 use crate::decision::Action;
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
-use crate::status::{EtcdHost, PeerList};
+use crate::status::{EtcdHost, PeerList, Salvage, StoredMember};
 use crate::url::host_of;
 use serde_json::json;
 
@@ -41,6 +41,25 @@ fn a_member_that_was_removed_before_the_snapshot_does_not_block_its_restore() {
     assert_eq!(case.decided().action, Action::Restore);
     case.wanted.snapshot.as_mut().unwrap().peer_urls = vec![peer(1), peer(9)];
     assert_eq!(case.refused().rule, "I-02");
+}
+
+#[test]
+fn the_database_or_the_log_shows_that_a_configured_member_was_removed() {
+    let voters = |shown: &dyn Fn(&mut EtcdHost)| {
+        let lab = lab(1).stopped("node1").stacked().etcd("node1", |etcd| {
+            etcd.config.as_mut().unwrap().initial_cluster.push(("etcd9".to_owned(), peer(9)));
+            shown(etcd);
+        });
+        crate::assess(&lab.wanted(), &lab.status()).quorum.voters
+    };
+    let urls = |ids: &[u64]| ids.iter().copied().map(peer).collect::<Vec<_>>();
+    for (ids, expected) in [(&[1][..], 1), (&[1, 9], 2), (&[2], 2)] {
+        let nameless = |id: &u64| StoredMember { peer_urls: urls(&[*id]), ..Default::default() };
+        let stored = Some(ids.iter().map(nameless).collect());
+        assert_eq!(voters(&|etcd| etcd.stored_members.clone_from(&stored)), expected, "{ids:?}");
+        let logged = Salvage { peer_urls: Some(urls(ids)), ..Salvage::default() };
+        assert_eq!(voters(&|etcd| etcd.salvage = Some(logged.clone().into())), expected, "{ids:?}");
+    }
 }
 
 #[test]

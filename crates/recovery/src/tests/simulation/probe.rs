@@ -110,6 +110,7 @@ fn read_database(host: &Host, found: &mut EtcdHost) {
     found.data.content = DataContent::Present { db_bytes: 1 << 20, revision: Some(revision) };
     found.progress = Some(Progress { revision, index, term, removed: data.removed.clone() });
     let stored = |peer: &Peer| StoredMember {
+        peer_urls: Vec::new(),
         id: peer.id,
         name: identity(peer.host).0,
         learner: peer.learner,

@@ -2,6 +2,7 @@
 
 mod damage;
 mod history;
+mod members;
 mod restarted;
 mod server;
 
