@@ -122,6 +122,18 @@ impl BorrowedEtcd {
         Ok((file.metadata().await?.len(), file))
     }
 
+    /// Writes another `tar` that also has a snapshot, as `snapshot.db`, and returns its path.
+    pub(crate) fn with_snapshot(&self, snapshot: &Path) -> io::Result<PathBuf> {
+        let path = self.0.path().join("trial.tar");
+        let mut builder = tar::Builder::new(File::create(&path)?);
+        for entry in tar::Archive::new(File::open(self.path())?).entries()? {
+            let entry = entry?;
+            builder.append(&entry.header().clone(), entry)?;
+        }
+        builder.append_path_with_name(snapshot, "snapshot.db")?;
+        builder.finish().map(|()| path)
+    }
+
     fn path(&self) -> PathBuf {
         self.0.path().join(PACKED)
     }

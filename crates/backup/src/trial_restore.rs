@@ -1,6 +1,6 @@
 //! Verifies that a snapshot can be restored, by starting a temporary etcd on the snapshot and counting the keys.
 
-use super::Host;
+use super::{BorrowedEtcd, Host};
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::words;
@@ -32,23 +32,31 @@ impl Host {
     /// Restores `snapshot` in a scratch directory of this host, which is removed again, and gives how
     /// many keys etcd finds in it.
     pub async fn try_restore(&self, paths: &EtcdPaths, snapshot: &Path) -> Result<u64, String> {
-        let tried = self.trial(paths, snapshot).await;
+        let tried = self.trial(paths, snapshot, None).await;
         tried.map_err(|(TrialError::NoBinary(reason) | TrialError::Failed(reason))| reason)
     }
 
-    /// The same, with an error that tells a missing binary from a failed restore.
+    /// The same, with `borrowed` binaries if there are any. The error tells a missing binary from a failed restore.
     pub(super) async fn trial(
         &self,
         paths: &EtcdPaths,
         snapshot: &Path,
+        borrowed: Option<&BorrowedEtcd>,
     ) -> Result<u64, TrialError> {
+        let packed = borrowed.map(|binaries| binaries.with_snapshot(snapshot)).transpose();
+        let packed = packed.map_err(|error| format!("cannot pack etcd's binaries: {error}"))?;
         let size = std::fs::metadata(snapshot).map_err(|error| error.to_string())?.len();
-        let limits = format!("kilobytes={} seconds={}\n", size.div_ceil(1024), DEADLINE.as_secs());
+        let limits = format!(
+            "kilobytes={} seconds={} is_packed={}\n",
+            size.div_ceil(1024),
+            DEADLINE.as_secs(),
+            packed.is_some()
+        );
         let on_host = self.layout(paths).await?.script(paths, self.connection.host());
         let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial_restore.sh");
         let command = Command::new(script)
             .run_as(self.run_as.clone())
-            .stdin(Input::File(snapshot.to_owned()))
+            .stdin(Input::File(packed.unwrap_or_else(|| snapshot.to_owned())))
             .deadline(DEADLINE);
         let output = self.connection.run(command).await.map_err(|error| error.to_string())?;
         match output.rc {

@@ -1,7 +1,9 @@
 # shellcheck shell=sh
 # Restores the snapshot on standard input, of `kilobytes`, in a temporary etcd, and prints etcd's count of its keys as
-# JSON. Follows on_host.sh, which finds the binaries, and scratch_etcd.sh.
-: inputs "${kilobytes-}"
+# JSON. If it `is_packed`, the input is a `tar` that also has etcd's binaries.
+# Follows on_host.sh, which finds the binaries, and scratch_etcd.sh.
+: inputs "${is_packed-} ${kilobytes-}"
+: outputs "${programs-}"
 
 set -eu
 umask 077
@@ -13,7 +15,13 @@ if [ "$free" -lt $((kilobytes * 3)) ]; then
 	echo "$scratch has $free KiB free, but the trial restore needs $((kilobytes * 3)) KiB" >&2
 	exit 1
 fi
-cat >snapshot.db
+if [ "$is_packed" = true ]; then
+	tar -xf -
+	programs=$scratch
+	prepend_path "$programs"
+else
+	cat >snapshot.db
+fi
 
 has_etcd_and_client || copy_etcd_from_image "$scratch" || :
 has_etcd || missing=etcd

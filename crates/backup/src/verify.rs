@@ -2,7 +2,7 @@
 
 use super::console::{Console, Transfer, fetch};
 use super::trial_restore::TrialError;
-use super::{Backup, BackupError, Content, Host, Identities, Part, Temporary};
+use super::{Backup, BackupError, BorrowedEtcd, Content, Host, Identities, Part, Temporary};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_formats::{snapshot_file, sqlite};
 use rrecover_model::paths::EtcdPaths;
@@ -25,10 +25,13 @@ pub struct Verification<'a> {
     pub console: &'a dyn Console,
     /// The hint for a trial restore that fails on the chosen host.
     pub elsewhere: &'a str,
+    /// Whether the backup's own binaries may run. They come from the cluster, so they never do on the operator's machine.
+    pub lends_binaries: bool,
 }
 
 impl Verification<'_> {
     /// Decrypts every part, and restores the snapshot on the first host with etcd's binaries that `place` connects to.
+    /// If none has them, as after a total loss, they come from the backup.
     ///
     /// Returns the snapshot's revision and the number of keys that etcd finds; `None` for a backup without a snapshot.
     pub async fn run(
@@ -70,22 +73,43 @@ impl Verification<'_> {
             return Err(Failure::from(empty)
                 .hint("if this etcd is new, as in a lab, write a key and take another backup"));
         }
-        let mut without = Vec::new();
-        for (host, paths) in place().await? {
-            let name = host.connection.host();
-            match host.trial(&paths, &path).await {
-                Ok(keys) => return Ok((found.revision, keys)),
-                Err(TrialError::NoBinary(_)) => without.push(format!("`{name}`")),
+        let hosts = place().await?;
+        let mut keys = self.trial(&hosts, &path, None).await?;
+        if keys.is_none()
+            && self.lends_binaries
+            && let Some(saved) =
+                BorrowedEtcd::from_stored(self.backup, self.identities, self.console).await?
+        {
+            keys = self.trial(&hosts, &path, Some(&saved)).await?;
+        }
+        keys.map(|keys| (found.revision, keys)).ok_or_else(|| {
+            let names = hosts.iter().map(|(host, _)| format!("`{}`", host.connection.host()));
+            let have = if hosts.len() == 1 { "has" } else { "have" };
+            let names = Vec::from_iter(names).join(", ");
+            self.untested(&format!("was not tested: {names} {have} no etcd binaries"))
+        })
+    }
+
+    /// Returns the number of keys that etcd finds on the first host that can run it; `None` if no host can.
+    async fn trial(
+        &self,
+        hosts: &[(Host, EtcdPaths)],
+        snapshot: &Path,
+        borrowed: Option<&BorrowedEtcd>,
+    ) -> Result<Option<u64>, Failure> {
+        for (host, paths) in hosts {
+            match host.trial(paths, snapshot, borrowed).await {
+                Ok(keys) => return Ok(Some(keys)),
+                Err(TrialError::NoBinary(_)) => {}
                 Err(TrialError::Failed(reason)) => {
+                    let name = host.connection.host();
                     return Err(
                         self.untested(&format!("could not be tested on `{name}`: {reason}"))
                     );
                 }
             }
         }
-        let have = if without.len() == 1 { "has" } else { "have" };
-        Err(self
-            .untested(&format!("was not tested: {} {have} no etcd binaries", without.join(", "))))
+        Ok(None)
     }
 
     fn untested(&self, but: &str) -> Failure {

@@ -52,9 +52,15 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     let elsewhere = &format!(
         "test the restore on a host of the inventory that has etcd: `--on HOST{inventory}`"
     );
-    let verification =
-        Verification { backup: &backup, identities: &identities, console: screen, elsewhere };
     let hosts = PlaceArgs { on: args.on.clone(), target: args.target.clone() };
+    let lends_binaries = !is_local(&hosts);
+    let verification = Verification {
+        backup: &backup,
+        identities: &identities,
+        console: screen,
+        elsewhere,
+        lends_binaries,
+    };
     let restored =
         verification.run(async || place(&hosts).await).await.map_err(|mut failure| {
             let gaps = backup.manifest.gaps();
@@ -94,11 +100,16 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     Ok(ExitCode::SUCCESS)
 }
 
-/// Where the restore may be tried.
-async fn place(args: &PlaceArgs) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
+/// Whether the restore is tried on this machine.
+fn is_local(args: &PlaceArgs) -> bool {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let has_etcd = std::env::split_paths(&path).any(|directory| directory.join("etcd").is_file());
-    if args.on.is_none() && (has_etcd || inventories(&args.target.sources.inventory).is_empty()) {
+    args.on.is_none() && (has_etcd || inventories(&args.target.sources.inventory).is_empty())
+}
+
+/// Where the restore may be tried.
+async fn place(args: &PlaceArgs) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
+    if is_local(args) {
         let connection = Arc::new(LocalConnection::new("localhost"));
         return Ok(vec![(Host { connection, run_as: None }, EtcdPaths::default())]);
     }

@@ -82,6 +82,7 @@ pub(super) async fn everything_is_lost(week: &mut Week<'_>) {
     week.reinstalls(&hosts).await;
     week.on("bastion", "systemctl stop docker-registry").await;
     week.types("diagnose").says("bootstrap-from-backup");
+    week.types("backup verify --identity backup.key").exits(0).says("etcd starts on the snapshot");
     week.plays("bootstrap-from-backup --at latest --identity backup.key");
     week.assert_working().await;
     week.as_admin("kubectl get configmap before-total-loss").await;
