@@ -54,6 +54,7 @@ mod from_packages;
 mod grown;
 mod handed_over;
 mod killed;
+mod kubeconfig_readers;
 mod kubespray;
 mod like_peers;
 mod lone_control_plane;

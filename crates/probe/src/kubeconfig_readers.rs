@@ -2,7 +2,7 @@
 //! renewal. Clients of the API read their kubeconfig only once.
 
 use rrecover_model::layout::KubeLayout;
-use rrecover_model::script::variables;
+use rrecover_model::script::{MAIN_PROCESS, variables};
 
 /// The unit of a process's start time in `/proc`, on every architecture that Kubernetes runs on.
 const TICKS_PER_SECOND: i64 = 100;
@@ -24,7 +24,9 @@ pub struct StalePod {
 /// Returns shell code that defines `kubeconfig_readers`. It follows the layout's script.
 pub fn script(layout: &KubeLayout) -> String {
     let mounts: Vec<String> = layout.kubeconfig_mounts().iter().map(|it| it.join("\t")).collect();
-    variables(&[("kubeconfig_mounts", mounts.join("\n"))]) + include_str!("kubeconfig_readers.sh")
+    variables(&[("kubeconfig_mounts", mounts.join("\n"))])
+        + MAIN_PROCESS
+        + include_str!("kubeconfig_readers.sh")
 }
 
 /// Parses the lines that `kubeconfig_readers` prints, without their `|`. A file that was written after `now`, by a wrong

@@ -15,8 +15,8 @@ kubeconfig_readers() {
 			grep -ls "kubepods.*pod$uid" /proc/[0-9]*/cgroup | while read -r process; do
 				process=${process%/cgroup}
 				# The pod's sandbox lacks the mount.
-				grep -qs '^NSpid:.*[[:space:]]1$' "$process/status" || continue
 				grep -qsF " $point " "$process/mountinfo" || continue
+				is_main_process "$process" || continue
 				printf '|reads %s %s %s\n' "$reader" "$uid" "$file"
 				stat -L -c '|written %Y' -- "$file"
 				sed 's/^/|stat /' "$process/stat"

@@ -5,8 +5,9 @@ mod small;
 use crate::versions;
 use crate::{
     authority, balanced, bootstrapped, diagnosed, external_etcd, followed, from_packages,
-    handed_over, killed, maintained, misfit, moved, networked, packaged, recovered, removed,
-    renewed, repaired, sandbox, scaled, sites, stacked, tidied, undone, worst_day,
+    handed_over, killed, kubeconfig_readers, maintained, misfit, moved, networked, packaged,
+    recovered, removed, renewed, repaired, sandbox, scaled, sites, stacked, tidied, undone,
+    worst_day,
 };
 use rrecover::lab::KubernetesRelease::{V1_29, V1_31, V1_33, V1_36};
 use rrecover::lab::{DataDirectory, Kubernetes, Runtime, Spec};
@@ -86,6 +87,7 @@ story!(slow kubeadm_with_external_etcd_is_maintained: external_pods() =>
     external_etcd::leftovers_of_a_stacked_etcd_count_for_nothing,
     maintained::the_cluster_is_ready_for_an_upgrade,
     renewed::only_a_known_node_gets_its_certificate,
+    kubeconfig_readers::pods_that_share_a_pid_namespace_get_a_new_kubeconfig,
     external_etcd::a_members_file_comes_from_the_backup,
     external_etcd::a_wrong_peer_url_is_repaired,
     external_etcd::the_binaries_of_a_pod_are_not_updated,

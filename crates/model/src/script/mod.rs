@@ -19,6 +19,9 @@ pub const IMAGE: &str = include_str!("image.sh");
 /// Defines the shell functions `ca_key_of` and `certificate_of`, which find a CA's key and matching certificate.
 pub const CA: &str = include_str!("ca.sh");
 
+/// Defines the shell function `is_main_process`, which recognizes the process that a container was started with.
+pub const MAIN_PROCESS: &str = include_str!("main_process.sh");
+
 /// Sets `PATH` and the runtime's socket from the layout's variables, as far as these are set.
 pub const PREAMBLE: &str = include_str!("preamble.sh");
 

@@ -11,7 +11,7 @@ pub(super) mod upstreams;
 use super::args::whole_number;
 use super::host_script::{HostScript, given, run_directory};
 use super::peer_copy::read;
-use super::static_pod::CONTAINER;
+use super::static_pod::container_script;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
@@ -129,7 +129,7 @@ impl Pod {
         HostScript::default()
             .set("PROCESS", self.proxy.process())
             .set("WAIT", &self.wait.to_string())
-            .then(CONTAINER)
+            .then(&container_script())
     }
 
     async fn is_up(&self, context: &Context) -> Result<bool, ModuleError> {
@@ -204,7 +204,7 @@ async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool
     let script = HostScript::default()
         .set("PROCESS", proxy.process())
         .set("CONFIG", path)
-        .then(CONTAINER)
+        .then(&container_script())
         .then("if started_before \"$CONFIG\"; then echo outdated; fi");
     let output = script.run(context, "inspecting the API proxy's process", "cat").await?;
     Ok(output.stdout_text().contains("outdated"))

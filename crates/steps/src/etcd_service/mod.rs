@@ -13,7 +13,7 @@ mod unsafe_settings;
 use super::args::whole_number;
 use super::host_script::HostScript;
 use super::service::Service;
-use super::static_pod::{CONTAINER, RESTART_PODS, restart_pods};
+use super::static_pod::{RESTART_PODS, container_script, restart_pods};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use async_trait::async_trait;
 use futures_util::future::join;
@@ -143,7 +143,7 @@ async fn start_or_stop(
         .set("briefly", if args.boolean("briefly", false)? { "yes" } else { "" })
         .set("restart_pods", &pods.unwrap_or_default())
         .then("set -eu")
-        .then(CONTAINER)
+        .then(&container_script())
         .then(LISTENER)
         .then(RELABEL)
         .then(SYNC_DISKS)

@@ -4,7 +4,7 @@ use super::etcd_restore::EtcdRestore;
 use super::etcd_service::EtcdService;
 use super::host_repair::HostRepair;
 use super::host_script::{HostScript, absolute, given};
-use super::static_pod::CONTAINER;
+use super::static_pod::container_script;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::{RELABEL, etcdctl};
@@ -188,7 +188,7 @@ impl Task<'_> {
             let manifest = layout.pod(pod).map(|it| it.path.clone()).unwrap_or_default();
             let script =
                 script_of(&layout).then(SYNC_DISKS).set("unit", "").set("manifest", &manifest);
-            script.set("PROCESS", pod).set("WAIT", "120").then(CONTAINER)
+            script.set("PROCESS", pod).set("WAIT", "120").then(&container_script())
         };
         let script = script.then(RELABEL).then(include_str!("controllers.sh")).then(call);
         script.run(context, "changing the controller manager", call).await.map(drop)

@@ -14,8 +14,7 @@ mains_of() {
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
 		[ "$1" != kube-controller-manager ] || ! grep -qas kube-controllers "$found/cmdline" || continue
 		grep -qs "kubepods${POD_UID:+.*pod$POD_UID}" "$found/cgroup" || continue
-		# The main process is PID 1 in its own namespace.
-		[ "$(sed -n 's/^NSpid:.*[[:space:]]//p' "$found/status" 2>/dev/null)" = 1 ] || continue
+		is_main_process "$found" || continue
 		start=$(sed 's/.*) //' "$found/stat" 2>/dev/null | cut -d ' ' -f 20)
 		[ -n "$start" ] && printf '%s %s\n' "${found#/proc/}" "$start"
 	done

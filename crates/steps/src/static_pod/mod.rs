@@ -25,8 +25,12 @@ use serde_json::Value;
 
 pub(super) struct StaticPod;
 
-pub(super) const CONTAINER: &str = include_str!("container.sh");
 const READY: &str = include_str!("ready.sh");
+
+/// Returns the shell functions that find and restart a static pod's container.
+pub(super) fn container_script() -> String {
+    [rrecover_model::script::MAIN_PROCESS, include_str!("container.sh")].concat()
+}
 
 /// The default wait in seconds. The kubelet checks its manifests every twenty seconds, and a pod takes time to start.
 const WAIT: u64 = 120;
@@ -206,7 +210,7 @@ impl Pod {
             .set("MANIFEST", &before.path)
             .set("KEPT", &format!("{}/manifests", run_directory(context, args)?))
             .set("BESIDE", parent(&self.layout.manifest_dir))
-            .then(CONTAINER)
+            .then(&container_script())
             .then(RELABEL)
             .then(
                 "set -eu\n\
@@ -288,7 +292,7 @@ impl Pod {
             .set("PROCESS", &self.process)
             .set("POD_UID", self.uid.as_deref().unwrap_or_default())
             .set("AT_ONCE", if self.graceful { "" } else { "yes" })
-            .then(CONTAINER)
+            .then(&container_script())
             .then(rrecover_probe::REQUEST)
             .then(READY)
     }
