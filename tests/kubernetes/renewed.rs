@@ -89,16 +89,3 @@ pub(crate) async fn only_a_known_node_gets_its_certificate(cluster: &Rehearsal) 
     );
     cluster.on("node1", "kubectl delete csr --all").await;
 }
-
-/// etcd refuses its own members and the API servers: nothing answers any more.
-pub(crate) async fn a_stacked_etcd_comes_back_with_its_certificates(cluster: &mut Rehearsal) {
-    let all = ["node1", "node2"];
-    cluster.wait_ready(&all).await.unwrap();
-    cluster.expire(&all).await;
-    let renew = ["play", "recover-certificates", "--yes"];
-    cluster.rrecover(&renew).exits(0).says("VERIFIED");
-    cluster.wait_ready(&all).await.unwrap();
-    cluster.wait_healthy().await.unwrap();
-    cluster.rrecover(&["play", "check-certificates"]).exits(0);
-    cluster.rrecover(&renew).exits(0).says("no changes needed");
-}

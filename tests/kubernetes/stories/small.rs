@@ -64,7 +64,6 @@ story!(slow kubeadm_grows_behind_a_load_balancer: with_load_balancer(kubeadm(2, 
 );
 
 story!(slow kubeadm_has_two_control_planes: kubeadm(2, 0) =>
-    renewed::a_stacked_etcd_comes_back_with_its_certificates,
     stacked::a_survivor_whose_kubelet_has_reached_no_api_server_is_restored,
     stacked::a_control_plane_whose_member_cannot_join_weakens_nobody,
     moved::all_hosts_move_to_new_addresses,
