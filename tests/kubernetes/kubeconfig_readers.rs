@@ -1,4 +1,4 @@
-//! Static pods that mount a kubeconfig, and whose process is not PID 1.
+//! Which pods are restarted for a new kubeconfig, and which are not.
 
 use crate::from_packages::{eventually, run};
 use crate::rehearsal::Rehearsal;
@@ -31,4 +31,19 @@ pub(crate) async fn pods_that_share_a_pid_namespace_get_a_new_kubeconfig(cluster
     run(cluster, "play recover-certificates --yes").exits(0).says("VERIFIED");
     cluster.on("node1", ARE_CURRENT).await;
     cluster.on("node1", "rm /etc/kubernetes/manifests/reader-*").await;
+}
+
+/// Starts an application whose main process has the scheduler's name.
+const NAMESAKE: &str = r##"kubectl run namesake --image=busybox:1.35.0 --overrides='{"spec": {"nodeName": "node1"}}' -- sh -c '
+    printf "#!/bin/sh\ntrap exit TERM; while :; do sleep 1; done" >/kube-scheduler; chmod +x /kube-scheduler; exec /kube-scheduler'"##;
+
+pub(crate) async fn an_application_with_the_name_of_a_component_keeps_running(cluster: &Rehearsal) {
+    cluster.on("node1", NAMESAKE).await;
+    eventually(cluster, "node1", 120, "[ $(pgrep -cx kube-scheduler) = 2 ]").await;
+    let (oldest, newest) = ("pgrep -ox kube-scheduler", "pgrep -nx kube-scheduler");
+    let application = cluster.on("node1", newest).await;
+    cluster.on("node1", "sleep 3; touch /etc/kubernetes/scheduler.conf").await;
+    run(cluster, "play recover-certificates --yes").exits(0).says("VERIFIED");
+    assert_eq!(cluster.on("node1", oldest).await, application, "only the scheduler is new");
+    cluster.on("node1", "kubectl delete pod namesake").await;
 }

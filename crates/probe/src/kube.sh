@@ -58,6 +58,9 @@ for process in /proc/[0-9]*; do
 	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
 		[ "$name" != kube-controller ] || ! grep -qas kube-controllers "$process/cmdline" || continue
+		# A component in another network namespace belongs to another cluster.
+		# shellcheck disable=SC3013 # every shell has -ef
+		case $name in kube-*) [ ! -e "$process/ns/net" ] || [ "$process/ns/net" -ef /proc/self/ns/net ] || continue ;; esac
 		age "$process" || continue
 		printf '|%s %s\n' "$name" $((now - age))
 		[ "$age" -lt 120 ] || settled="$settled$name "

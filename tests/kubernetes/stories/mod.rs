@@ -88,6 +88,7 @@ story!(slow kubeadm_with_external_etcd_is_maintained: external_pods() =>
     maintained::the_cluster_is_ready_for_an_upgrade,
     renewed::only_a_known_node_gets_its_certificate,
     kubeconfig_readers::pods_that_share_a_pid_namespace_get_a_new_kubeconfig,
+    kubeconfig_readers::an_application_with_the_name_of_a_component_keeps_running,
     external_etcd::a_members_file_comes_from_the_backup,
     external_etcd::a_wrong_peer_url_is_repaired,
     external_etcd::the_binaries_of_a_pod_are_not_updated,

@@ -2,18 +2,24 @@
 # Finds and restarts a static pod's container through its main process, so that no container runtime client is needed:
 # the kubelet restarts a container that exits. Inputs: PROCESS and WAIT. With AT_ONCE, the process gets no time to
 # finish its requests. With POD_UID, only that pod's processes count.
-: inputs "${AT_ONCE-} ${POD_UID-} ${PROCESS-} ${WAIT-} ${pod_log_dir-}"
+: inputs "${AT_ONCE-} ${POD_UID-} ${PROCESS-} ${WAIT-} ${manifest_dir-} ${pod_log_dir-}"
 
-# mains_of NAME: prints `PID START` for each main process with that name in one of the kubelet's containers.
+# is_in_static_pod /proc/PID: fails for an application's pod, which may also run nginx, etcd or an API server. The UID in
+# its cgroup's name has separators, and that of a static pod only if the manifest sets it.
+is_in_static_pod() {
+	pod_uid=$(sed -n 's,.*[-/]pod\([0-9a-f_-]*\).*,\1,p' "$1/cgroup" 2>/dev/null | tr _ - | head -n 1)
+	case $pod_uid in *-*) grep -qsF -e "$pod_uid" "${manifest_dir:-/etc/kubernetes/manifests}"/* ;; esac
+}
+
+# mains_of NAME: prints `PID START` for each main process with that name in a static pod.
 mains_of() {
 	# The kernel truncates process names to 15 characters.
 	comm=${1%"${1#???????????????}"}
 	for found in /proc/[0-9]*; do
 		read -r name 2>/dev/null <"$found/comm" || continue
 		[ "$name" = "${comm:-$1}" ] || continue
-		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
-		[ "$1" != kube-controller-manager ] || ! grep -qas kube-controllers "$found/cmdline" || continue
 		grep -qs "kubepods${POD_UID:+.*pod$POD_UID}" "$found/cgroup" || continue
+		is_in_static_pod "$found" || continue
 		is_main_process "$found" || continue
 		start=$(sed 's/.*) //' "$found/stat" 2>/dev/null | cut -d ' ' -f 20)
 		[ -n "$start" ] && printf '%s %s\n' "${found#/proc/}" "$start"
