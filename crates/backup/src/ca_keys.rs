@@ -62,10 +62,10 @@ fn unreadable(id: &str, error: &serde_json::Error) -> BackupError {
 
 /// Returns the IDs of those backups that have to stay in addition to the `kept` ones: for each CA that a kept backup has
 /// without its key, the newest with that key. `backups` starts with the oldest.
-pub(super) fn last_copies<'a>(
-    backups: &'a [(Manifest, Authorities)],
+pub(super) fn last_copies(
+    backups: &[(Manifest, Authorities)],
     is_kept: impl Fn(&str) -> bool,
-) -> BTreeSet<&'a str> {
+) -> BTreeSet<&str> {
     let kept = || backups.iter().filter(|(manifest, _)| is_kept(&manifest.id));
     let in_use: BTreeSet<&str> = kept().flat_map(|(_, list)| list.identities()).collect();
     let holder = |identity| {

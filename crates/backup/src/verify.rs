@@ -85,7 +85,7 @@ impl Verification<'_> {
         keys.map(|keys| (found.revision, keys)).ok_or_else(|| {
             let names = hosts.iter().map(|(host, _)| format!("`{}`", host.connection.host()));
             let have = if hosts.len() == 1 { "has" } else { "have" };
-            let names = Vec::from_iter(names).join(", ");
+            let names = names.collect::<Vec<_>>().join(", ");
             self.untested(&format!("was not tested: {names} {have} no etcd binaries"))
         })
     }

@@ -8,7 +8,7 @@
 # its cgroup's name has separators, and that of a static pod only if the manifest sets it.
 is_in_static_pod() {
 	pod_uid=$(sed -n 's,.*[-/]pod\([0-9a-f_-]*\).*,\1,p' "$1/cgroup" 2>/dev/null | tr _ - | head -n 1)
-	case $pod_uid in *-*) grep -qsF -e "$pod_uid" "${manifest_dir:-/etc/kubernetes/manifests}"/* ;; esac
+	case $pod_uid in *-*) [ -n "${manifest_dir-}" ] && grep -qsF -e "$pod_uid" "$manifest_dir"/* ;; esac
 }
 
 # mains_of NAME: prints `PID START` for each main process with that name in a static pod.
