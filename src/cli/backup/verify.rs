@@ -69,16 +69,8 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
                 .extend(gaps.map(|gaps| format!("the backup is also incomplete: {gaps}")));
             failure
         })?;
-    let said = restored.map_or_else(String::new, |(revision, keys)| {
-        let noun = if keys == 1 { "key" } else { "keys" };
-        let is_sqlite = backup.manifest.parts.iter().any(Part::is_sqlite);
-        let what = if is_sqlite {
-            "SQLite finds the database intact"
-        } else {
-            "etcd starts on the snapshot"
-        };
-        format!("; {what} at revision {revision} with {keys} {noun}")
-    });
+    let said =
+        restored.map(|found| trial_result(&backup.manifest.parts, found)).unwrap_or_default();
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
     complete([&backup.manifest])?;
     let manifest = backup.manifest;
@@ -98,6 +90,17 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
         screen.result(&format!("the recorded changes can be replayed up to {}", exact_time(until)));
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Describes a successful trial restore, as the end of a sentence.
+fn trial_result(parts: &[Part], (revision, keys): (i64, u64)) -> String {
+    let noun = if keys == 1 { "key" } else { "keys" };
+    let what = if parts.iter().any(Part::is_sqlite) {
+        "SQLite finds the database intact"
+    } else {
+        "etcd starts on the snapshot"
+    };
+    format!("; {what} at revision {revision} with {keys} {noun}")
 }
 
 /// Whether the restore is tried on this machine.
