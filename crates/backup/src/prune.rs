@@ -78,8 +78,8 @@ impl Retention {
     }
 }
 
-/// The same with backups kept by age, and the last that has a CA's key. Also deletes the recorded changes that no backup is left for, and returns how many
-/// objects those were. A `check` deletes nothing.
+/// The same with backups kept by age, and the last that has a CA's key. Also deletes the recorded changes that no backup
+/// is left for, and returns how many objects those were. A `check` deletes nothing.
 pub async fn prune_by(
     store: &Store,
     retention: Retention,

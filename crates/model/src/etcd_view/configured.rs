@@ -82,13 +82,13 @@ fn is_removed(etcd: &EtcdHost, (name, url): &(String, String)) -> bool {
         })
 }
 
-/// Whether the snapshot shows that a member in the manifest of a pod without a readable database was removed. That list is
-/// as old as the pod's own member, so a snapshot with that member is newer.
+/// Whether the snapshot shows that a member in the manifest of a pod without data was removed. That list is as old as the
+/// pod's own member, so a snapshot with that member is newer.
 fn has_left(wanted: &WantedCluster, etcd: &EtcdHost, peer_url: &str) -> bool {
     let saved = wanted.snapshot.iter().flat_map(|it| &it.peer_urls);
     let is_saved = |url: &str| saved.clone().any(|it| same_url(it, url));
     is_pod(etcd)
-        && (!etcd.has_data() || etcd.stored_members.is_none())
+        && !etcd.has_data()
         && etcd.config.iter().flat_map(|it| &it.peer_urls).any(|own| is_saved(own))
         && !is_saved(peer_url)
         && wanted.hosts.iter().all(|it| !same_url(&it.peer_url, peer_url))
