@@ -62,6 +62,7 @@ copy_from_root='for name; do
 done'
 
 # The mount has a namespace of its own, and containerd's lease expires, so even a script that is killed leaves neither.
+# Since 2.2, the daemon mounts the image itself, outside that namespace. `snapshots mounts` prints the command that does it here.
 copy_with_ctr() {
 	export root places into image_name snapshotter
 	# `native` works on every file system.
@@ -69,6 +70,7 @@ copy_with_ctr() {
 		# shellcheck disable=SC2016 # Another shell runs it.
 		timeout 300 unshare -m sh -c 'mount --make-rprivate / &&
 			ctr -n k8s.io images mount --snapshotter "$snapshotter" "$image_name" "$root" >/dev/null || exit
+			[ -n "$(ls -A "$root")" ] || ctr -n k8s.io snapshots --snapshotter "$snapshotter" mounts "$root" "$root" | sh -e || exit
 			'"$copy_from_root" sh "$@" && return
 		release_image
 	done

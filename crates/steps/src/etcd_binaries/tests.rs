@@ -77,6 +77,17 @@ fn the_binaries_come_out_of_an_image_with_a_layer_for_each() {
     assert_eq!(says(&format!("! find_etcd_image; {VERSIONS}")), OF_IMAGE);
 }
 
+/// The stand-in for `ctr` behaves as that of containerd 2.3, whose daemon mounts the image in another namespace.
+#[test]
+fn the_binaries_come_out_of_an_image_that_the_daemon_mounts() {
+    let containerd = with_image(&Registry::start());
+    let place = containerd.directory.path();
+    std::fs::create_dir(place.join("stand-in")).unwrap();
+    write_script(place.join("stand-in/ctr"), "#!/bin/sh\nexec unshare -m \"$real\" \"$@\"\n");
+    let script = "real=$(command -v ctr) PATH=$PWD/stand-in:$PATH; export real; supply_programs";
+    assert_eq!(on_host(place, "3.4.1", &format!("{script}; {VERSIONS}")), OF_IMAGE);
+}
+
 #[test]
 fn the_binaries_come_out_of_the_storage_of_cri_o() {
     let containerd = with_image(&Registry::start());
