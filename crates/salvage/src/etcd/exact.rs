@@ -85,16 +85,16 @@ pub(super) fn from_commit(
 
 /// Returns the quality that a value needs if the log does not have it.
 ///
-/// A page inside a value can be outdated without any sign. So such a value is not trusted once another page of its commit
-/// is known to be outdated.
+/// A page inside a value can be outdated without any sign. A power cut damages one of the two last commits at most. Any
+/// other damage shows that the disk has lost writes that were synced, so such a value is then not trusted.
 fn needs(store: &Store, scan: &Scan, tree: &Tree) -> Quality {
-    let is_torn = |page: &u64| {
-        let last = scan.root(*page).map(|it| Tree::of(store, scan, it)).unwrap_or_default();
-        last.records.is_empty() || !last.holes.is_empty()
+    let is_damaged = |page: &u64| {
+        let commit = scan.root(*page).map(|it| Tree::of(store, scan, it)).unwrap_or_default();
+        commit.records.is_empty() || !commit.holes.is_empty()
     };
-    if tree.holes.iter().any(|it| it.is_stale) {
+    if !tree.holes.is_empty() || scan.committed.iter().all(is_damaged) {
         Quality::Good
-    } else if tree.holes.is_empty() && scan.committed.first().is_some_and(is_torn) {
+    } else if scan.committed.first().is_some_and(is_damaged) {
         // The torn commit's copy of a value says nothing against this one.
         Quality::Disputed
     } else {

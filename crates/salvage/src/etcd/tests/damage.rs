@@ -58,6 +58,17 @@ fn tear_commit(database: &mut [u8], earlier: &[u8], random: &mut Rng) {
     lose(database, earlier, offsets, size, random);
 }
 
+/// Returns the offsets of the nodes that both commits reach, and that were written since `earlier`.
+pub(super) fn synced_nodes(earlier: &[u8], database: &[u8]) -> Vec<usize> {
+    let [old, new] = metas(database).map(|meta| reachable(database, meta));
+    let mut offsets = changed(earlier, database, PAGE);
+    offsets.retain(|at| {
+        let page = at / PAGE;
+        old.contains(&page) && new.contains(&page) && number(database, *at, 8) == page
+    });
+    offsets
+}
+
 /// Returns the damaged files, with the keys that were acknowledged.
 pub(super) fn damaged(history: &History, kind: usize, random: &mut Rng) -> State {
     let (position, before, after) = random.choice(&history.states).unwrap();

@@ -6,7 +6,7 @@ mod members;
 mod restarted;
 mod server;
 
-use self::damage::{KINDS, LAST_COMMIT, damaged};
+use self::damage::{KINDS, LAST_COMMIT, damaged, synced_nodes};
 use self::history::{History, State, Writer};
 use self::server::{Server, Stored, encoded};
 use super::Member;
@@ -14,7 +14,7 @@ use super::scan::Scan;
 use super::store::Store;
 use super::tree::Tree;
 use crate::testing::{self, PAGE, Rate};
-use crate::{Certainty, Damage, Error, Options, Salvaged};
+use crate::{Certainty, Error, Options, Salvaged};
 use fastrand::Rng;
 use rrecover_testing::etcd::programs;
 use rrecover_testing::newest_etcd;
@@ -77,6 +77,14 @@ fn restored(bin: &Path, data: &Path) -> Keys {
     keys
 }
 
+/// Whether the last commit of the database, or the one before it, has no holes.
+fn has_intact_commit(data: &Path) -> bool {
+    let mut store = Store::default();
+    let scan = Scan::of(&mut store, &data.join("member/snap/db"), &|_| ()).unwrap();
+    let mut roots = scan.committed.iter().filter_map(|page| scan.root(*page));
+    roots.any(|root| Tree::of(&store, &scan, root).holes.is_empty())
+}
+
 /// Salvages one damaged state, and adds the result to `rate`.
 fn try_seed(bin: &Path, state: &State, (name, crashes): (&str, bool), rate: &mut Rate) {
     let directory = tempfile::tempdir().unwrap();
@@ -87,9 +95,13 @@ fn try_seed(bin: &Path, state: &State, (name, crashes): (&str, bool), rate: &mut
     }
     let salvaged = salvage(data, None).unwrap();
     let (keys, leases) = read(data);
-    // Only an outdated page inside a value leaves no sign. etcd then starts too, so nothing is salvaged.
-    if salvaged.damage == Damage::default() && salvaged.doubt.is_none() && keys != state.keys {
-        assert!(Server::try_start(bin, data, Duration::from_secs(60)).is_some(), "{name}");
+    // An outdated page inside a value leaves no sign, if a commit is otherwise intact.
+    let is_unseen = salvaged.doubt.is_none() && keys != state.keys && has_intact_commit(data);
+    if is_unseen && name.contains(KINDS[1]) {
+        let shape = |(key, (value, numbers)): (&String, &Stored)| {
+            (key.clone(), value.len(), *numbers, (value.len() < PAGE / 2).then(|| value.clone()))
+        };
+        assert!(keys.iter().map(shape).eq(state.keys.iter().map(shape)), "{name}: not exact");
         rate.seeds += 1;
         return;
     }
@@ -158,6 +170,38 @@ mod slow {
     fn nothing_is_called_exact_or_certain_wrongly() {
         super::check(&["3.5", "3.6", "3.7"].repeat(2), 50);
     }
+}
+
+/// An earlier commit may be left on free pages, with no hole.
+#[test]
+fn an_old_value_of_several_pages_is_not_trusted_once_a_synced_write_is_lost() {
+    let history = History::write(&programs(newest_etcd()), 1);
+    let mut tried = 0;
+    for (position, _, state) in &history.states {
+        let is_old = |value: &[u8]| !state.log.1.windows(32).any(|it| it == &value[100..132]);
+        let mut values = state.keys.values().map(|it| &it.0);
+        let value = values.find(|it| it.len() > 3 * PAGE && is_old(it)).unwrap();
+        let middle = &value[value.len() / 2..][..32];
+        let mut outdated = state.database.clone();
+        let copies = state.database.windows(32).enumerate().filter(|(_, it)| *it == middle);
+        // Equal copies would confirm each other.
+        for ((at, _), letter) in copies.zip(b'a'..) {
+            outdated[at..at + 32].fill(letter);
+        }
+        let earlier = &history.databases[position - 1];
+        for at in synced_nodes(earlier, &state.database) {
+            let (mut database, directory) = (outdated.clone(), tempfile::tempdir().unwrap());
+            database[at..at + PAGE]
+                .copy_from_slice(earlier.get(at..at + PAGE).unwrap_or(&[0; PAGE]));
+            State { database, ..state.clone() }.write(directory.path());
+            if has_intact_commit(directory.path()) {
+                continue;
+            }
+            assert!(salvage(directory.path(), None).unwrap().doubt.is_some(), "page {}", at / PAGE);
+            tried += 1;
+        }
+    }
+    assert!(tried > 0);
 }
 
 /// Returns the state of a member after `steps` more requests.
