@@ -369,6 +369,9 @@ pub struct Tools {
     /// The image that etcd runs, whether a unit, a kubelet or Docker starts it. The host may lack the image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub runs: Option<String>,
+    /// Whether the binaries are only expected to be in that image: nobody has taken them out yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub in_image: bool,
 }
 
 impl Tools {
@@ -391,7 +394,7 @@ impl Tools {
         let Some(version) = self.image_version() else { return self };
         let text = || Some(version.to_string());
         let etcdutl = text().filter(|_| version.has_etcdutl()).or(self.etcdutl);
-        Self { etcd: text(), etcdctl: text(), etcdutl, ..self }
+        Self { etcd: text(), etcdctl: text(), etcdutl, in_image: true, ..self }
     }
 }
 

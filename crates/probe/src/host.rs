@@ -280,6 +280,7 @@ fn tools(lines: &[&str]) -> Tools {
         etcdutl_path: version("at"),
         image: version("image"),
         runs: version("runs"),
+        in_image: false,
     };
     if lines.contains(&"in_image") { found.with_those_of_image() } else { found }
 }

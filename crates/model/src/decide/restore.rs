@@ -108,7 +108,11 @@ fn usable_tool(
     etcd: &EtcdHost,
 ) -> Result<(&'static str, Version, Option<ToolSource>), RefusalBuilder> {
     let why = match tool(etcd) {
-        Ok((program, version)) => return Ok((program, version, None)),
+        Ok((program, version)) => {
+            // Only the step finds out whether the runtime can take the binaries out of the image.
+            let fallback = survivor::tool_elsewhere(view, etcd).filter(|_| etcd.tools.in_image);
+            return Ok((program, version, fallback.map(|(_, _, source)| source)));
+        }
         Err(why) => why,
     };
     if let Some((program, version, source)) = survivor::tool_elsewhere(view, etcd) {

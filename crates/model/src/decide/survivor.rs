@@ -249,34 +249,39 @@ pub(super) fn missing_tools(etcd: &EtcdHost) -> (String, &'static str) {
 }
 
 /// Finds the binaries that a host lacks, of its server's minor version: on another host, or else in the backup. Returns
-/// the restore tool and its version too.
+/// the restore tool and its version too. Binaries that are only expected in the host's image count as lacking.
 pub(super) fn tool_elsewhere(
     view: &EtcdView<'_>,
     etcd: &EtcdHost,
 ) -> Option<(&'static str, Version, ToolSource)> {
     let (own, server) = (&etcd.tools, etcd.tools.server()?);
     let image = own.runs.clone().filter(|_| own.etcd.is_none());
-    let source = ToolSource { version: server.to_string(), image, ..ToolSource::default() };
+    let archives = view.wanted.archives_of_binaries();
+    let source =
+        ToolSource { version: server.to_string(), image, archives, ..ToolSource::default() };
     let with = |theirs: &Tools| {
         let fits = |text: &&String| Version::parse(text).is_some_and(|it| it.same_minor(server));
         let either = |of: fn(&Tools) -> &Option<String>| {
-            of(own).iter().chain(of(theirs)).find(fits).cloned()
+            of(own).iter().filter(|_| !own.in_image).chain(of(theirs)).find(fits).cloned()
         };
         let (etcd, etcdctl) = (either(|it| &it.etcd), either(|it| &it.etcdctl));
         let etcdutl = either(|it| &it.etcdutl);
         tool_among(&Tools { etcd, etcdctl, etcdutl, ..Tools::default() }).ok()
     };
-    let of_peer = view.status.hosts.iter().find_map(|(host, status)| {
-        let peer = status.etcd.as_ref().filter(|peer| !is_of_other_architecture(etcd, peer))?;
+    let hosts = view.status.hosts.iter().filter_map(|(host, it)| Some((host, it.etcd.as_ref()?)));
+    let mut peers: Vec<_> = hosts
+        .filter(|(_, peer)| !std::ptr::eq(*peer, etcd) && !is_of_other_architecture(etcd, peer))
+        .collect();
+    peers.sort_by_key(|(_, peer)| peer.tools.in_image);
+    let of_peer = peers.into_iter().find_map(|(host, peer)| {
         let (tool, version) = with(&peer.tools)?;
         let path = peer.tools.etcdutl_path.clone().unwrap_or_default();
         Some((tool, version, ToolSource { host: host.clone(), path, ..source.clone() }))
     });
     of_peer.or_else(|| {
         // Only the step can tell which version a backup has.
-        let archives = Some(view.wanted.archives_of_binaries()).filter(|it| !it.is_empty())?;
         let tool = if server.has_etcdutl() { "etcdutl" } else { "etcdctl" };
-        Some((tool, server, ToolSource { archives, ..source }))
+        (!source.archives.is_empty()).then_some((tool, server, source))
     })
 }
 

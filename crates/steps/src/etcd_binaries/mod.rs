@@ -32,7 +32,7 @@ impl Module for EtcdBinaries {
     fn preview(&self, args: &Args) -> Vec<String> {
         let from = given(args, "from").ok().flatten();
         let from = from.map_or("the backup".to_owned(), |host| format!("`{host}`"));
-        vec![format!("copy etcd's binaries from {from} to /var/lib/rrecover/etcd")]
+        vec![format!("copy etcd's binaries from {from}, unless this host or its image has them")]
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {

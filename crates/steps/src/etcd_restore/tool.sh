@@ -26,9 +26,9 @@ restore_into() {
 		make_member "$1"
 		return
 	fi
-	# A plan assumes that etcd's image has the tool. The next one knows what was in it.
+	# A plan without another source of the tool assumes that etcd's image has it.
 	command -v "$tool" >/dev/null 2>&1 || refuse "there is no $tool on this host, and none could be taken from etcd's image" \
-		"run the same command again, to copy it from another host or a backup; or install $tool on this host"
+		"install $tool on this host, or open a backup that has it with --identity; then run the same command again"
 	# A snapshot is 512-byte pages plus a 32-byte checksum, which a copied database lacks. etcd_snapshot verified it.
 	if [ "$skip_hash_check" = auto ]; then
 		skip_hash_check=no

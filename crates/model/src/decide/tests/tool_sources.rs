@@ -3,7 +3,7 @@
 use super::lab::{Lab, three};
 use super::refusal;
 use super::restore::{restored, tools};
-use crate::status::Tools;
+use crate::status::{EtcdHost, Tools};
 
 #[test]
 fn a_missing_tool_is_brought_from_a_host_that_has_it() {
@@ -43,4 +43,20 @@ fn a_host_without_etcds_image_gets_the_binaries_from_a_peer_or_else_the_backup()
     let alone = alone.etcd("node2", |it| it.tools = tools("3.5.9", Some("3.5.9"), Some("3.5.9")));
     let source = restored(&alone).tool_from.unwrap();
     assert_eq!((&*source.host, &*source.archives[0]), ("", "/backup/images.tar"));
+}
+
+#[test]
+fn binaries_that_are_only_expected_in_the_image_have_a_fallback() {
+    let expected = || {
+        let in_image = |it: &mut EtcdHost| it.tools = it.tools.clone().with_those_of_image();
+        without_binaries().etcd("node1", in_image)
+    };
+    assert_eq!(restored(&expected()).tool_from, None, "the host is no source for itself");
+
+    let complete = || tools("3.6.4", Some("3.6.4"), Some("3.6.4"));
+    let mut lab = expected().etcd("node2", |etcd| etcd.tools = complete());
+    lab.wanted.saved_binaries = vec!["/backup/images.tar".into()];
+    let source = restored(&lab).tool_from.unwrap();
+    assert_eq!((&*source.host, &*source.archives[0]), ("node2", "/backup/images.tar"));
+    assert_eq!(source.image, None, "the host has the image");
 }
