@@ -86,3 +86,18 @@ pub(crate) async fn a_second_control_plane_joins_and_becomes_the_first(cluster: 
     let info = cluster.kubectl("node1", info).await.unwrap();
     assert!(info.contains(&cluster.host(&new).unwrap().address), "{info}");
 }
+
+/// Only the backup has etcd's binaries then. The cluster stays down.
+pub(crate) async fn a_point_in_time_is_rehearsed_without_etcds_hosts(cluster: &mut Rehearsal) {
+    let store = cluster.directory().join("store").display().to_string();
+    cluster.rrecover(&["backup", "init", &store, "--identity", "backup.key"]).exits(0);
+    let inventory = cluster.inventory_path().display().to_string();
+    cluster.follow(&["-i", &inventory]).await;
+    cluster.on("node1", "kubectl create configmap after-the-backup").await;
+    cluster.wait_recorded().await;
+    for host in cluster.groups().etcd.clone() {
+        cluster.kill(&host).await.unwrap();
+    }
+    let rehearse = ["backup", "rehearse", "--at", "latest", "--identity", "backup.key"];
+    cluster.rrecover(&rehearse).exits(0).says("can restore the cluster");
+}

@@ -77,7 +77,7 @@ pub use opened::{manifest_in, manifest_of};
 pub use prune::{Listed, Pruned, list, prune};
 pub use prune::{Retention, merge, prune_by};
 pub use rehearsal::Rehearsal;
-pub use sandbox::{ControlPlane, Source};
+pub use sandbox::{ControlPlane, Replayed, Source};
 pub use sandbox::{Material, Twin, TwinError};
 pub use saved_files::{RepairSource, files_in};
 pub use settings::Settings;

@@ -5,7 +5,7 @@ use super::source::StoredArgs;
 use super::store::backup;
 use crate::cli::files;
 use clap::Args;
-use rrecover_backup::{Point, Rehearsal, Source};
+use rrecover_backup::{Point, Rehearsal, Replayed};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_recovery::screen::Screen;
 use std::path::PathBuf;
@@ -41,12 +41,11 @@ pub(super) async fn run(args: RehearseArgs, screen: &Screen) -> Result<ExitCode,
         let replay =
             unlocked.replay(args.stored.at.unwrap_or(Point::Latest), id, &args.place, screen);
         if args.stored.at.is_some() {
-            if let Source::Replayed(fetched, kept) = Source::replayed(replay).await? {
-                rehearsal
-                    .of(&kept.0, async { plane()?.open_fetched(&fetched, false).await })
-                    .await?;
-                rehearsal.problems.extend(replay.lacks(&kept.0).await?);
-            }
+            let replayed = Replayed::fetch(replay).await?;
+            let keys = (&unlocked.store, &unlocked.trusted, &unlocked.identities);
+            let open = async { plane()?.open_replayed(&replayed, keys, false, screen).await };
+            rehearsal.of(&replayed.manifest, open).await?;
+            rehearsal.problems.extend(replay.lacks(&replayed.manifest).await?);
         } else {
             let backup = backup(&unlocked.store, &unlocked.trusted, id, screen).await?;
             let open =

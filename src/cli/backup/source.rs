@@ -4,9 +4,9 @@ use super::place::PlaceArgs;
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
 use clap::Args;
 use rrecover_backup::{
-    Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Settings, Source, Store,
-    Survey, Temporary, Trusted, complete, download, fetch_older_keys, inspect, manifest_in, opened,
-    recorded,
+    Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Replayed, Settings, Source,
+    Store, Survey, Temporary, Trusted, complete, download, fetch_older_keys, inspect, manifest_in,
+    opened, recorded,
 };
 use rrecover_base::error::{Failure, Kind};
 use rrecover_recovery::screen::Screen;
@@ -217,13 +217,13 @@ impl StoredArgs {
         }
         let unlocked = self.keys.unlock(inventory, screen).await?;
         if let Some(at) = unlocked.moment(self.at).await? {
-            let source = Box::pin(Source::replayed(unlocked.replay(at, id, hosts, screen))).await?;
-            if let Source::Replayed(_, kept) = &source
-                && at != Point::Latest
-            {
-                unlocked.warn_of_unused(&kept.0, screen).await;
+            let replayed =
+                Box::pin(Replayed::fetch(unlocked.replay(at, id, hosts, screen))).await?;
+            if at != Point::Latest {
+                unlocked.warn_of_unused(&replayed.manifest, screen).await;
             }
-            return Ok(source);
+            let Unlocked { store, trusted: signers, identities } = unlocked;
+            return Ok(Source::Replayed { store, signers, identities, replayed: replayed.into() });
         }
         let manifest = backup(&unlocked.store, &unlocked.trusted, id, screen).await?.manifest;
         unlocked.warn_of_unused(&manifest, screen).await;

@@ -96,6 +96,7 @@ story!(slow kubeadm_with_external_etcd_is_maintained: external_pods() =>
     tidied::what_a_restored_snapshot_does_not_know_is_found_and_cleared,
     external_etcd::a_full_database_gets_a_higher_quota,
     external_etcd::a_second_control_plane_joins_and_becomes_the_first,
+    external_etcd::a_point_in_time_is_rehearsed_without_etcds_hosts,
 );
 
 story!(slow kubeadm_with_external_etcd_gets_a_new_ca_and_moves: external_pods() =>

@@ -23,22 +23,30 @@ pub enum Source {
     Snapshot(PathBuf),
     /// What `backup fetch` made of a backup.
     Fetched(OpenedBackup),
-    /// The same for a recorded moment, with its manifest and the temporary directory that it is in.
-    Replayed(OpenedBackup, Box<(Manifest, Temporary)>),
+    /// The same for a point in time, with the store that it comes from.
+    Replayed { store: Store, signers: Trusted, identities: Identities, replayed: Box<Replayed> },
     /// A backup in the store, the newest one without an ID.
     Stored { store: Store, signers: Trusted, identities: Identities, id: String },
 }
 
-impl Source {
-    /// The cluster at the point that `replay` names.
-    pub async fn replayed(replay: Replay<'_>) -> Result<Self, Failure> {
+/// The snapshot and the files of the cluster at a point in time, in a temporary directory.
+pub struct Replayed {
+    /// The manifest of the backup that the changes were replayed on, with the resulting snapshot.
+    pub manifest: Manifest,
+    backup: OpenedBackup,
+    _directory: Temporary,
+}
+
+impl Replayed {
+    /// Fetches the cluster at the point that `replay` names.
+    pub async fn fetch(replay: Replay<'_>) -> Result<Self, Failure> {
         let directory = Temporary::new()?;
         let into = directory.path().join("opened");
         let said = Replay { contents: &[Content::EtcdSnapshot, Content::Files], ..replay }
             .fetch(&into)
             .await?;
         replay.console.talk(said.lines().last().unwrap_or_default());
-        Ok(Self::Replayed(opened(&into)?, Box::new((manifest_in(&into)?, directory))))
+        Ok(Self { manifest: manifest_in(&into)?, backup: opened(&into)?, _directory: directory })
     }
 }
 
@@ -67,8 +75,12 @@ impl ControlPlane {
                 let borrowed = self.borrow(async || Ok(None)).await?;
                 self.open_files(borrowed, None, path, true).await?
             }
-            Source::Fetched(backup) | Source::Replayed(backup, _) => {
-                self.open_fetched(backup, true).await?
+            Source::Fetched(backup) => {
+                let saved = async |snapshot: &Path| BorrowedEtcd::from_fetched(snapshot).await;
+                self.open_fetched(backup, saved, true).await?
+            }
+            Source::Replayed { store, signers, identities, replayed } => {
+                self.open_replayed(replayed, (store, signers, identities), true, console).await?
             }
             Source::Stored { store, signers, identities, id } => {
                 let backup = Backup::trusted(store, id, signers).await?;
@@ -109,16 +121,32 @@ impl ControlPlane {
         Ok(comparison)
     }
 
-    /// Opens what was fetched of a backup; `host_keys` as for [`Self::open_backup`].
-    pub async fn open_fetched(
+    /// Opens a point in time; `host_keys` as for [`Self::open_backup`]. The store is read only for etcd's binaries.
+    pub async fn open_replayed(
+        &self,
+        replayed: &Replayed,
+        (store, signers, identities): (&Store, &Trusted, &Identities),
+        host_keys: bool,
+        console: &dyn Console,
+    ) -> Result<Twin, Failure> {
+        let saved = async |_: &Path| {
+            let base = Backup::trusted(store, &replayed.manifest.id, signers).await?;
+            BorrowedEtcd::from_stored(&base, identities, console).await
+        };
+        self.open_fetched(&replayed.backup, saved, host_keys).await
+    }
+
+    /// Opens what was fetched of a backup. `saved` finds etcd's binaries for its snapshot if no host has them.
+    async fn open_fetched(
         &self,
         backup: &OpenedBackup,
+        saved: impl AsyncFnOnce(&Path) -> Result<Option<BorrowedEtcd>, Failure>,
         host_keys: bool,
     ) -> Result<Twin, Failure> {
         let snapshot = backup.snapshot.as_ref().ok_or_else(|| without_etcd(&backup.id))?;
         let files = self.of_plane(&backup.hosts, |host| &host.host);
         let (files, snapshot) = (files.map(|host| Path::new(&host.files)), Path::new(snapshot));
-        let borrowed = self.borrow(async || BorrowedEtcd::from_fetched(snapshot).await).await?;
+        let borrowed = self.borrow(async || saved(snapshot).await).await?;
         self.open_files(borrowed, files, snapshot, host_keys).await
     }
 

@@ -9,7 +9,7 @@ mod control_plane;
 #[cfg(feature = "test-hosts")]
 mod tests;
 
-pub use control_plane::{ControlPlane, Source};
+pub use control_plane::{ControlPlane, Replayed, Source};
 
 use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
