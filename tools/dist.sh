@@ -6,9 +6,8 @@ set -eu
 cd "$(dirname "$0")/.."
 umask 022
 
-rust=1.94.0
-python_tools='maturin==1.16.0 ziglang==0.15.2'
-nfpm=v2.48.0
+python_tools='maturin==1.17.3 ziglang==0.17.1'
+nfpm=v2.49.1
 # The release of Debian whose C library and CA certificates go into the image.
 suite=bookworm
 
@@ -19,21 +18,16 @@ fail() {
 
 # Installs the pinned tools outside the tree, and puts them on the PATH.
 install_tools() {
-    toolchain=${RRECOVER_CACHE:-$HOME/.cache/rrecover}/rust-$rust
-    if [ ! -e "$toolchain/.complete" ]; then
-        micromamba create --quiet --yes --prefix "$toolchain" --override-channels --channel conda-forge \
-            "rust=$rust" "rust-std-x86_64-unknown-linux-gnu=$rust" "rust-std-aarch64-unknown-linux-gnu=$rust"
-        touch "$toolchain/.complete"
-    fi
     # shellcheck disable=SC2086 # a list of packages
     venv=$(tests/tools/venv.sh dist "$python_tools" $python_tools)
     nfpm=$(tools/go-tool.sh github.com/goreleaser/nfpm/v2/cmd/nfpm "$nfpm")
-    PATH=$venv:$toolchain/bin:$PATH
+    PATH=$venv:$PATH
 }
 
 # The only compilation. maturin links with zig against glibc 2.17, and checks that the binary needs nothing newer.
 # The binary and the SBOM are taken from the wheel, so all packages have the same.
 wheel() {
+    rustup target add "$arch-unknown-linux-gnu"
     # Packages are built once and ahead of time, so all their code is optimized.
     RUSTFLAGS="${RUSTFLAGS-} -C opt-level=2" maturin build --release --locked --zig --bindings bin --compatibility manylinux2014 \
         --target "$arch-unknown-linux-gnu" --out "$out"

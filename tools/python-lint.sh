@@ -3,7 +3,7 @@
 set -eu
 cd "$(dirname "$0")"
 
-packages='ruff==0.14.0 mypy==1.18.2'
+packages='ruff==0.17.8 mypy==2.5.0'
 # shellcheck disable=SC2086 # a list of packages
 bin=$(../tests/tools/venv.sh python-lint "$packages" $packages)
 set -- ../benches/client.py ../benches/delay.py ../benches/diagnose.py ../benches/history.py ../benches/manual.py ../benches/outage.py \

@@ -24,7 +24,6 @@ jobs:
       - uses: ./.github/actions/prepare
         with:
           cache: "false"
-      - uses: mamba-org/setup-micromamba@v2
       - run: as-root make dist test-dist
       - uses: actions/upload-artifact@v4
         with:

@@ -82,7 +82,7 @@ impl Records {
             "all" | "check" => return None,
             "new" => return Some(answer),
             _ if !cfg!(feature = "test-hosts") => return Some(answer),
-            "" => jiff::Zoned::now().date().to_string(),
+            "" => jiff::ZonedDateTime::now().date().to_string(),
             day => day.to_owned(),
         };
         let chance = Sha256::digest(format!("{today} {}", case.name));

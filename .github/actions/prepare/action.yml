@@ -11,15 +11,18 @@ runs:
   steps:
     - uses: actions/setup-go@v6
       with:
-        go-version: "1.26"
+        go-version: "1.27"
         cache: false
+    - uses: actions/setup-python@v6
+      with:
+        python-version-file: .python-version
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
     - shell: bash
       run: |
-        rustup toolchain install 1.95.0 --profile minimal --component clippy,rustfmt
-        rustup default 1.95.0
+        rustup toolchain install 1.100.1 --profile minimal --component clippy,rustfmt
+        rustup default 1.100.1
         sudo apt-get update -qq
         sudo apt-get install -y -qq debian-archive-keyring
         sudo git config --system --add safe.directory "$GITHUB_WORKSPACE"

@@ -83,6 +83,10 @@ impl Access {
         let (scheme, path) =
             ObjectStoreScheme::parse(&parsed).map_err(|error| unusable(error.to_string()))?;
         // What is installed already is as good.
+        #[expect(
+            deprecated,
+            reason = "`ring` has no post-quantum algorithms, but builds without cmake"
+        )]
         let _ = tokio_rustls::rustls::crypto::ring::default_provider().install_default();
         let client = ClientOptions::new().with_timeout(REQUEST);
         let storage: Result<Arc<dyn ObjectStore>> = match scheme {

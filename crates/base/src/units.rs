@@ -23,13 +23,13 @@ pub fn mebibytes(bytes: impl TryInto<u64>) -> String {
 /// Formats seconds since 1970 in the operator's time zone: `2026-03-01 15:05:00 CET`.
 pub fn local_time(seconds: i64) -> String {
     let time = Timestamp::from_second(seconds).unwrap_or_default();
-    time.to_zoned(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
+    time.to_zoned_datetime(TimeZone::system()).strftime("%Y-%m-%d %H:%M:%S %Z").to_string()
 }
 
 /// Formats milliseconds since 1970 in the operator's time zone, as one word: `2026-03-01T15:05:00.000+01:00`.
 pub fn exact_time(milliseconds: i64) -> String {
     let time = Timestamp::from_millisecond(milliseconds).unwrap_or_default();
-    time.to_zoned(TimeZone::system())
+    time.to_zoned_datetime(TimeZone::system())
         .strftime("%Y-%m-%dT%H:%M:%S%.3f%:z")
         .to_string()
         .replace("+00:00", "Z")

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring::default_provider;
+use tokio_rustls::rustls::crypto::CryptoProvider;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
@@ -116,12 +116,17 @@ fn is_whole(answer: &[u8]) -> bool {
 pub(super) fn client(credentials: &Credentials) -> Result<ClientConfig, String> {
     let key = PrivateKeyDer::from_pem_slice(credentials.key.expose().as_bytes())
         .map_err(|error| error.to_string())?;
-    ClientConfig::builder_with_details(Arc::new(default_provider()), Arc::new(clock(credentials)))
+    ClientConfig::builder_with_details(provider(), Arc::new(clock(credentials)))
         .with_safe_default_protocol_versions()
         .map_err(|error| error.to_string())?
         .with_root_certificates(roots(credentials)?)
         .with_client_auth_cert(certificates(&credentials.certificate)?, key)
         .map_err(|error| error.to_string())
+}
+
+#[expect(deprecated, reason = "`ring` has no post-quantum algorithms, but builds without cmake")]
+fn provider() -> Arc<CryptoProvider> {
+    Arc::new(rustls::crypto::ring::default_provider())
 }
 
 fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
@@ -140,8 +145,7 @@ pub(super) fn own_fault(credentials: &Credentials) -> Option<rustls::Error> {
     let chain = certificates(&credentials.certificate).ok()?;
     let (own, others) = chain.split_first()?;
     let roots = Arc::new(roots(credentials).ok()?);
-    let provider = Arc::new(default_provider());
-    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider).build().ok()?;
+    let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider()).build().ok()?;
     verifier.verify_client_cert(own, others, clock(credentials).current_time()?).err()
 }
 

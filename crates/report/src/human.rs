@@ -269,7 +269,9 @@ impl Reporter for Human {
         self.waiting = None;
         match self.terminal.columns() {
             Some(_) => self.terminal.busy(with),
-            None => self.say(&format!("{} {with}", jiff::Zoned::now().strftime("%H:%M:%S"))),
+            None => {
+                self.say(&format!("{} {with}", jiff::ZonedDateTime::now().strftime("%H:%M:%S")))
+            }
         }
     }
 }

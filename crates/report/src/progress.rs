@@ -102,7 +102,7 @@ impl Progress {
     /// Writes a line; in a log, with the time.
     fn say(&mut self, line: &str) {
         self.flush();
-        let time = jiff::Zoned::now().strftime("%H:%M:%S ").to_string();
+        let time = jiff::ZonedDateTime::now().strftime("%H:%M:%S ").to_string();
         let time = if self.human.terminal.columns().is_some() { "" } else { &time };
         self.human.terminal.talk(&format!("{time}{line}"));
     }

@@ -1,26 +1,26 @@
 //! Formats timestamps in the operator's time zone.
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use rrecover_model::status::DataTime;
 
 /// A Unix time in this machine's time zone, with its date unless it is today.
 pub(super) fn moment(seconds: i64) -> String {
-    moment_at(seconds, &Zoned::now())
+    moment_at(seconds, &ZonedDateTime::now())
 }
 
-fn moment_at(seconds: i64, now: &Zoned) -> String {
+fn moment_at(seconds: i64, now: &ZonedDateTime) -> String {
     let Ok(then) = Timestamp::from_second(seconds) else { return "an unknown time".to_owned() };
-    let then = then.to_zoned(now.time_zone().clone());
+    let then = then.to_zoned_datetime(now.time_zone().clone());
     let format = if then.date() == now.date() { "%H:%M:%S %Z" } else { "%Y-%m-%d %H:%M:%S %Z" };
     then.strftime(format).to_string()
 }
 
 /// How old the data is that is restored, to follow the revision after which writes are lost.
 pub(super) fn of_data(time: DataTime) -> String {
-    of_data_at(time, &Zoned::now())
+    of_data_at(time, &ZonedDateTime::now())
 }
 
-fn of_data_at(time: DataTime, now: &Zoned) -> String {
+fn of_data_at(time: DataTime, now: &ZonedDateTime) -> String {
     let age = match now.timestamp().as_second().saturating_sub(time.at) {
         ..0 => "in the future".to_owned(),
         seconds @ 0..120 => format!("{seconds}s ago"),
@@ -39,7 +39,7 @@ mod tests {
 
     #[test]
     fn the_time_of_a_file_is_only_an_upper_bound() {
-        let now: Zoned = "2026-03-02T05:49:00[UTC]".parse().unwrap();
+        let now: ZonedDateTime = "2026-03-02T05:49:00[UTC]".parse().unwrap();
         let ago = |seconds, from_content| {
             of_data_at(DataTime { at: now.timestamp().as_second() - seconds, from_content }, &now)
         };

@@ -69,7 +69,7 @@ impl Waiting {
         let mut text = format!("{}: still running after {}", self.status(now), spoken(since));
         text.push_str(&format!(", waiting for {}", self.hosts.join(", ")));
         if let Some(left) = self.deadline.and_then(|most| most.checked_sub(since)) {
-            let end = jiff::Zoned::now().saturating_add(left);
+            let end = jiff::ZonedDateTime::now().saturating_add(left);
             text.push_str(&format!("; it times out at {} at the latest", end.strftime("%H:%M:%S")));
         }
         Some(text)

@@ -72,7 +72,7 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
     let said =
         restored.map(|found| trial_result(&backup.manifest.parts, found)).unwrap_or_default();
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
-    complete([&backup.manifest])?;
+    let _ = complete([&backup.manifest])?;
     let manifest = backup.manifest;
     let unlocked = Unlocked { store, trusted, identities };
     let replay = unlocked.replay(Point::Latest, args.id.as_deref(), &hosts, screen);

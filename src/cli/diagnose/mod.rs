@@ -85,7 +85,7 @@ pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
         Err(failure) => {
             // Otherwise the last good result would stay in the file.
             if let Err(also) = args.metrics.write(None) {
-                screen.fail(&also);
+                let _ = screen.fail(&also);
             }
             return Err(failure);
         }

@@ -45,7 +45,7 @@ struct Task {
 
 impl Task {
     fn seconds(&self) -> f64 {
-        (self.ended - self.begun).total(jiff::Unit::Second).unwrap_or_default()
+        (self.ended - self.begun).as_secs_f64()
     }
 }
 
@@ -65,7 +65,7 @@ fn told(lines: &[Line], names: &TaskNames) -> String {
         }
     }
     let (Some(begun), Some(ended)) = (times.first(), times.last()) else { return String::new() };
-    let since = |at: Timestamp| (at - *begun).total(jiff::Unit::Second).unwrap_or_default();
+    let since = |at: Timestamp| (at - *begun).as_secs_f64();
     let mut rows = vec![["START", "TOOK", "TASK", "HOSTS"].map(str::to_owned).to_vec()];
     for task in tasks.iter().filter(|task| task.seconds() >= SHORT) {
         let hosts = task.hosts.iter().cloned().collect::<Vec<_>>().join(", ");

@@ -1,13 +1,13 @@
 //! Formats a journal's UTC times in the operator's time zone.
 
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use rrecover_base::units::local_time;
 use std::time::Duration;
 
 /// A time in the operator's zone; `None` when it cannot be read.
-fn local(at: &str) -> Option<Zoned> {
-    at.parse::<Timestamp>().ok().map(|at| at.to_zoned(TimeZone::system()))
+fn local(at: &str) -> Option<ZonedDateTime> {
+    at.parse::<Timestamp>().ok().map(|at| at.to_zoned_datetime(TimeZone::system()))
 }
 
 /// `2026-12-21 04:09:12 CET`.
@@ -31,7 +31,7 @@ pub(super) fn clock(at: &str) -> String {
 pub(super) fn between(from: &str, to: Option<&str>) -> Option<String> {
     let from: Timestamp = from.parse().ok()?;
     let to = to.map_or_else(|| Ok(Timestamp::now()), str::parse).ok()?;
-    let seconds = u64::try_from((to - from).get_seconds()).unwrap_or_default();
+    let seconds = u64::try_from((to - from).as_secs()).unwrap_or_default();
     Some(rrecover_report::spoken(Duration::from_secs(seconds)))
 }
 

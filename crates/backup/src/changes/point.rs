@@ -7,7 +7,7 @@ use super::timeline::{Timeline, taken};
 use super::typed_time::{self, EXAMPLES};
 use crate::{Backup, Console, Identities, Store, Trusted};
 use futures_util::TryStreamExt as _;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
 use std::pin::pin;
@@ -48,8 +48,8 @@ impl FromStr for Point {
 
 /// Parses a time, as milliseconds since 1970. The error has examples.
 pub fn time(text: &str) -> Result<i64, String> {
-    let time =
-        typed_time::parse(text, &Zoned::now()).filter(|_| text.trim().parse::<i64>().is_err());
+    let time = typed_time::parse(text, &ZonedDateTime::now())
+        .filter(|_| text.trim().parse::<i64>().is_err());
     time.map(Timestamp::as_millisecond).ok_or_else(|| format!("write a time such as {EXAMPLES}"))
 }
 

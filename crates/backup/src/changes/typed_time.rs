@@ -1,18 +1,19 @@
 //! Parses times as rrecover prints them, and as people type them.
 
 use jiff::civil::{DateTime, Time};
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Span, Timestamp, ZonedDateTime};
 
 /// Examples for an error message.
 pub(super) const EXAMPLES: &str =
     "`10 minutes ago`, `17:17`, `yesterday 14:00`, `2026-03-01 15:05` or `2026-03-01T14:05:00Z`";
 
 /// Returns the time that `text` names. It is in the zone of `now`, unless it names another.
-pub(super) fn parse(text: &str, now: &Zoned) -> Option<Timestamp> {
+pub(super) fn parse(text: &str, now: &ZonedDateTime) -> Option<Timestamp> {
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let local = |text: &str| {
-        relative(&text.to_lowercase(), now)
-            .or_else(|| text.parse::<DateTime>().ok()?.to_zoned(now.time_zone().clone()).ok())
+        relative(&text.to_lowercase(), now).or_else(|| {
+            text.parse::<DateTime>().ok()?.to_zoned_datetime(now.time_zone().clone()).ok()
+        })
     };
     let with_zone = || {
         let (time, zone) = text.rsplit_once(' ')?;
@@ -20,8 +21,8 @@ pub(super) fn parse(text: &str, now: &Zoned) -> Option<Timestamp> {
             return parse(time, &now.with_time_zone(jiff::tz::TimeZone::UTC));
         }
         // An abbreviation is ambiguous, so only those of the local zone are known. One hour a year has two.
-        let named = |time: Zoned| {
-            let twice = now.time_zone().to_ambiguous_zoned(time.datetime());
+        let named = |time: ZonedDateTime| {
+            let twice = now.time_zone().to_ambiguous_zoned_datetime(time.datetime());
             [twice.clone().earlier(), twice.later()]
                 .into_iter()
                 .flatten()
@@ -32,13 +33,13 @@ pub(super) fn parse(text: &str, now: &Zoned) -> Option<Timestamp> {
     text.parse().ok().or_else(|| Some(local(&text)?.timestamp())).or_else(with_zone)
 }
 
-fn relative(text: &str, now: &Zoned) -> Option<Zoned> {
+fn relative(text: &str, now: &ZonedDateTime) -> Option<ZonedDateTime> {
     let clock = |text: &str| {
         let text = text.trim_start_matches("at ");
         let zero = if text.find(':')? == 1 { "0" } else { "" };
         format!("{zero}{text}").parse::<Time>().ok().filter(|_| !text.contains(['-', '+']))
     };
-    let on = |day: &Zoned, time: &str| day.with().time(clock(time)?).build().ok();
+    let on = |day: &ZonedDateTime, time: &str| day.with().time(clock(time)?).build().ok();
     match text.split_once(' ') {
         Some(("a" | "an", rest)) => relative(&format!("1 {rest}"), now),
         Some(_) if text.ends_with(" ago") => now.checked_add(text.parse::<Span>().ok()?).ok(),
@@ -59,7 +60,7 @@ mod tests {
     #[test]
     fn times_are_read_in_the_local_zone() {
         let berlin = jiff::tz::TimeZone::posix("CET-1CEST,M3.5.0,M10.5.0/3").unwrap();
-        let now = "2026-10-25T17:00Z".parse::<Timestamp>().unwrap().to_zoned(berlin);
+        let now = "2026-10-25T17:00Z".parse::<Timestamp>().unwrap().to_zoned_datetime(berlin);
         for (text, expected) in [
             ("10 minutes ago", "2026-10-25T16:50:00Z"),
             (" An  hour ago", "2026-10-25T16:00:00Z"),

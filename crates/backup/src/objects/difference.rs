@@ -231,7 +231,7 @@ impl Difference {
         let since: Timestamp = self.loses_since.as_ref()?.parse().ok()?;
         Some(
             since
-                .to_zoned(jiff::tz::TimeZone::system())
+                .to_zoned_datetime(jiff::tz::TimeZone::system())
                 .strftime("made since %Y-%m-%d %H:%M %Z")
                 .to_string(),
         )

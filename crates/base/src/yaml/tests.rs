@@ -6,6 +6,11 @@ fn value(text: &str) -> Value {
 }
 
 #[test]
+fn a_quoted_list_item_may_continue_in_the_column_of_its_dash() {
+    assert_eq!(value("when:\n  - \"a and\n  b\"\n"), json!({"when": ["a and b"]}));
+}
+
+#[test]
 fn plain_scalars_follow_yaml_1_1() {
     let cases = [
         ("yes", json!(true)),

@@ -4,7 +4,7 @@ use super::args::wrong;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use serde_json::{Map, Value, json};
 
 /// The module.
@@ -188,7 +188,7 @@ pub(super) async fn run(
     let mut text = prelude(args)?;
     text.push_str(if context.check { "echo rrecover-guard-would-run" } else { script });
     let command = context.command(text).whole_stdin(stdin(args)?);
-    let began = Zoned::now();
+    let began = ZonedDateTime::now();
     let output = context.connection.run(command).await?;
     let outcome = if let Some(outcome) = guard(context.check, &output.stdout_text()) {
         outcome
@@ -201,9 +201,9 @@ pub(super) async fn run(
 }
 
 /// When it began and ended, by the clock here, and how long it took, as Python writes them.
-fn took(began: &Zoned) -> Map<String, Value> {
-    let ended = Zoned::now();
-    let clock = |at: &Zoned| json!(at.strftime("%Y-%m-%d %H:%M:%S.%6f").to_string());
+fn took(began: &ZonedDateTime) -> Map<String, Value> {
+    let ended = ZonedDateTime::now();
+    let clock = |at: &ZonedDateTime| json!(at.strftime("%Y-%m-%d %H:%M:%S.%6f").to_string());
     let time = ended.timestamp().duration_since(began.timestamp()).unsigned_abs();
     let (seconds, micros) = (time.as_secs(), time.subsec_micros());
     let delta =

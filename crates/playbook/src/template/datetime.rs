@@ -4,7 +4,7 @@ use super::numbers::Number;
 use super::value::refuse;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, ToSpan as _, Zoned};
+use jiff::{Timestamp, ToSpan as _, ZonedDateTime};
 use minijinja::value::{Object, ObjectRepr};
 use minijinja::{Error, Value};
 use std::cmp::Ordering;
@@ -26,7 +26,7 @@ impl Moment {
     /// The moment of now, here or in UTC.
     pub(super) fn now(utc: bool) -> Self {
         let zone = if utc { TimeZone::UTC } else { TimeZone::system() };
-        Self(Timestamp::now().to_zoned(zone).datetime())
+        Self(Timestamp::now().to_zoned_datetime(zone).datetime())
     }
 
     /// As `strftime` writes it.
@@ -47,8 +47,8 @@ impl Moment {
         Ok(Self(date.at(0, 0, 0, 0)))
     }
 
-    fn zoned(self) -> Result<Zoned, Error> {
-        self.0.to_zoned(TimeZone::system()).map_err(|error| refuse(error.to_string()))
+    fn zoned(self) -> Result<ZonedDateTime, Error> {
+        self.0.to_zoned_datetime(TimeZone::system()).map_err(|error| refuse(error.to_string()))
     }
 
     fn microseconds(self) -> i128 {
@@ -79,20 +79,20 @@ impl Moment {
 }
 
 /// `strftime` of a moment in its zone.
-pub(super) fn strftime(moment: &Zoned, format: &str) -> Result<String, Error> {
+pub(super) fn strftime(moment: &ZonedDateTime, format: &str) -> Result<String, Error> {
     jiff::fmt::strtime::format(format, moment)
         .map_err(|error| refuse(format!("`{format}` is not a time format: {error}")))
 }
 
 /// The zoned moment of seconds since 1970.
-pub(super) fn from_seconds(seconds: f64, utc: bool) -> Result<Zoned, Error> {
+pub(super) fn from_seconds(seconds: f64, utc: bool) -> Result<ZonedDateTime, Error> {
     let zone = if utc { TimeZone::UTC } else { TimeZone::system() };
     let span = std::time::Duration::try_from_secs_f64(seconds.abs())
         .map_err(|error| refuse(error.to_string()))?;
     let span = jiff::SignedDuration::try_from(span).map_err(|error| refuse(error.to_string()))?;
     let span = if seconds < 0.0 { -span } else { span };
     Timestamp::from_duration(span)
-        .map(|moment| moment.to_zoned(zone))
+        .map(|moment| moment.to_zoned_datetime(zone))
         .map_err(|error| refuse(error.to_string()))
 }
 

@@ -310,8 +310,8 @@ impl Candidate {
         let _ = self
             .fetched
             .as_ref()
-            .zip(replaced_at(main))
-            .map(|(file, time)| file.as_file().set_modified(time.into()));
+            .zip(replaced_at(main).and_then(|time| time.try_into().ok()))
+            .map(|(file, time)| file.as_file().set_modified(time));
         match self.fetched {
             Some(fetched) if !check => match fetched.persist(&path) {
                 Ok(_) => Ok((json!(path.display().to_string()), None)),

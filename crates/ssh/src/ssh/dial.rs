@@ -210,19 +210,15 @@ async fn connect(address: SocketAddr, from: Option<IpAddr>) -> io::Result<TcpStr
 
 /// The client's settings for one host.
 fn config(known: &KnownHost, endpoint: &Endpoint) -> Result<Config, NoOffer> {
-    let (every, most) = endpoint.keepalive;
-    Ok(Config {
-        client_id: SshId::Standard(Cow::Borrowed(concat!(
-            "SSH-2.0-rrecover_",
-            env!("CARGO_PKG_VERSION")
-        ))),
-        window_size: WINDOW,
-        keepalive_interval: Some(every),
-        keepalive_max: most,
-        nodelay: true,
-        preferred: algorithms::preferred(known, &endpoint.algorithms)?,
-        ..Config::default()
-    })
+    let mut config = Config::default();
+    let id = concat!("SSH-2.0-rrecover_", env!("CARGO_PKG_VERSION"));
+    config.client_id = SshId::Standard(Cow::Borrowed(id));
+    config.window_size = WINDOW;
+    config.keepalive_interval = Some(endpoint.keepalive.0);
+    config.keepalive_max = endpoint.keepalive.1;
+    config.nodelay = true;
+    config.preferred = algorithms::preferred(known, &endpoint.algorithms)?;
+    Ok(config)
 }
 
 fn no_common_key(error: &russh::Error) -> Option<String> {
