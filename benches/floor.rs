@@ -135,11 +135,12 @@ async fn end(mut channel: Channel<Msg>) -> Result {
 
 async fn login(address: &str, port: u16, key: &Arc<PrivateKey>) -> Result<Handle<AnyHost>> {
     let ciphers = [cipher::AES_128_GCM, cipher::AES_256_GCM];
-    let preferred = Preferred { cipher: Cow::Owned(ciphers.to_vec()), ..Preferred::DEFAULT };
-    let config = Arc::new(Config { preferred, nodelay: true, ..Config::default() });
+    let mut config = Config::default();
+    config.preferred = Preferred { cipher: Cow::Owned(ciphers.to_vec()), ..Preferred::DEFAULT };
+    config.nodelay = true;
     let stream = TcpStream::connect((address, port)).await?;
     stream.set_nodelay(true)?;
-    let mut session = connect_stream(config, Quick(stream), AnyHost).await?;
+    let mut session = connect_stream(Arc::new(config), Quick(stream), AnyHost).await?;
     let key = PrivateKeyWithHashAlg::new(Arc::clone(key), None::<HashAlg>);
     if session.authenticate_publickey("root", key).await?.success() {
         return Ok(session);

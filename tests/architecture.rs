@@ -1,5 +1,4 @@
 //! Checks the rules of `docs/architecture.md` that Cargo does not enforce.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

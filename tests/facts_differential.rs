@@ -5,13 +5,6 @@
 //! it. Every key that it gives has to be ours too, but for those that `docs/reference/facts.md` says
 //! are left out, with the same type; values have to be equal but for what changes by itself.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::panic,
-    clippy::expect_used,
-    reason = "a test fails by panicking"
-)]
-
 mod support;
 
 use serde_json::{Map, Value, json};

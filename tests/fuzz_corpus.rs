@@ -2,8 +2,6 @@
 //! the files again, mixed with each other and damaged, for a few seconds: what a change breaks is found before
 //! `tools/fuzz.sh` runs for long. They are the same in every run.
 
-#![expect(clippy::panic, reason = "a test fails by panicking")]
-
 #[expect(unreachable_pub, reason = "it is the fuzz package's library, too")]
 #[path = "../fuzz/src/lib.rs"]
 mod bodies;

@@ -5,8 +5,6 @@
 //! option of `ansible-inventory` a line. Paths in it are relative to the folder. The file `patterns`
 //! holds host patterns, one a line.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 #[cfg(feature = "test-hosts")]
 #[path = "support/checkout.rs"]
 mod checkout;

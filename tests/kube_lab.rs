@@ -1,6 +1,5 @@
 //! The lab's Kubernetes, on this machine's Docker engine: kubeadm's own clusters, really broken.
 //! One cluster for each layout; each is broken in several ways, one after another.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 #[macro_use]
 #[path = "support/tiers.rs"]

@@ -1,5 +1,4 @@
 //! The lab itself, on this machine's Docker engine: real hosts, real etcd, really broken.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 #[macro_use]
 #[path = "support/tiers.rs"]

@@ -1,7 +1,5 @@
 //! Checks the shell scripts in the built-in playbooks with `shellcheck`, which must be in `PATH`.
 
-#![expect(clippy::unwrap_used, reason = "a test that fails says where")]
-
 use regex::Regex;
 use serde_json::Value;
 use std::process::Command;

@@ -1,7 +1,5 @@
 //! Tests that the built-in playbooks load with the real modules, and plan against real decisions.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test that fails says where")]
-
 #[path = "support/layout.rs"]
 mod layout;
 

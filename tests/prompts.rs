@@ -1,5 +1,4 @@
 //! What only happens on a real terminal: a pseudo-terminal whose other end is the operator.
-#![expect(clippy::panic, clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use rustix::pty::{OpenptFlags, grantpt, openpt, ptsname, unlockpt};
 use rustix::termios::{Winsize, tcsetwinsize};

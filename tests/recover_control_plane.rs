@@ -1,7 +1,5 @@
 //! The built-in playbook loads, and every template in it renders strictly, whatever was decided.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
-
 #[path = "support/layout.rs"]
 mod layout;
 

@@ -1,7 +1,6 @@
 //! A program of somebody who uses the crate, written against its public items in 1b431c5: it has to compile and run
 //! unchanged with every later version. docs/upgrading.md names the items that it cannot have in it.
 #![allow(deprecated, reason = "renamed items keep their old names")]
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use clap::Parser;
 use rrecover::backup::{self, Archive, Backup, Content, Identities, Manifest, SavedHost, Trusted};

@@ -1,7 +1,6 @@
 //! Checks that each script of a recovery declares the variables that it shares with Rust and with the scripts that it is
 //! concatenated with: `: inputs "${name-}"` and `: outputs "${name-}"`. These lines do nothing on a host. They let
 //! shellcheck report any other name as unassigned or unused.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 use regex::Regex;
 use std::collections::BTreeSet;

@@ -1,11 +1,5 @@
 //! Secrets that a run has to use, looked for wherever it writes: the screen in every form, the
 //! journal, the logs, and the argument lists on the host.
-#![expect(
-    clippy::unwrap_used,
-    clippy::expect_used,
-    clippy::panic,
-    reason = "a test says what failed by failing"
-)]
 
 mod support;
 

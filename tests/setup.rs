@@ -1,8 +1,6 @@
 //! `tools/setup.sh` on machines of which only the Docker client, or nothing, is there. What it calls are
 //! scripts of this test; the machine's own engine and packages are left alone.
 
-#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
-
 use std::fs;
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::Path;

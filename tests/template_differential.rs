@@ -1,7 +1,6 @@
 //! Asks ansible-core what it makes of the templates below `tests/template_cases`, and compares
 //! values and types. See the `README.md` there for what a case file holds.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
 #![cfg_attr(
     not(feature = "test-hosts"),
     allow(dead_code, reason = "some helpers serve only checkouts")

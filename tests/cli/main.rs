@@ -1,5 +1,4 @@
 //! The command line as a user meets it: its whole reference, its exit codes, its first words.
-#![expect(clippy::expect_used, reason = "a test says what failed by failing")]
 #![cfg_attr(
     not(feature = "test-hosts"),
     allow(dead_code, unused_imports, reason = "some helpers serve only the tests on hosts")
@@ -11,7 +10,6 @@ mod inventory;
 mod manual;
 mod monitoring;
 #[path = "../support/promtool.rs"]
-#[expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 mod promtool;
 mod report;
 mod vault;

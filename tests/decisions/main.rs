@@ -1,7 +1,6 @@
 //! Snapshots of the decision and the plan for every distribution and every goal, from recorded probe output.
 //!
 //! `make snapshots` updates them after an intended change, and `make recordings` records the input again in real labs.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 mod input;
 mod kubernetes;

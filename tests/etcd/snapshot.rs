@@ -181,7 +181,7 @@ fn a_database_that_points_in_a_circle_is_refused() {
     let intact = std::fs::read(&taken.snapshot).unwrap();
     let mut circle = intact.clone();
     // Every branch, because the first one may be a page that is free again.
-    for (number, page) in circle.chunks_exact_mut(4096).enumerate().skip(2) {
+    for (number, page) in circle.as_chunks_mut::<4096>().0.iter_mut().enumerate().skip(2) {
         let is_branch = page[8..10] == [1, 0];
         if is_branch {
             page[24..32].copy_from_slice(&u64::try_from(number).unwrap().to_le_bytes());

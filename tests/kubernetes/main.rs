@@ -1,7 +1,6 @@
 //! Real Kubernetes clusters, really broken, looked at and changed by the real binary.
 //!
 //! `stories/` and `week/` list the tests; most other files have their steps.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test says what failed by failing")]
 
 #[macro_use]
 #[path = "../support/tiers.rs"]

@@ -141,7 +141,7 @@ impl Differences {
 
     fn result(&mut self, host: &str, ours: &Map<String, Value>, theirs: &Map<String, Value>) {
         let of = |result: &Map<String, Value>, key: &str| result.get(key).cloned();
-        let item = of(theirs, "item").map(|item| format!(" (item {item})")).unwrap_or_default();
+        let item = of(theirs, "item").map_or_default(|item| format!(" (item {item})"));
         let place = format!("{host}: {}{item}", theirs["task"]);
         for key in ["play", "task", "item", "status"] {
             let (ours, theirs) = (of(ours, key).into(), of(theirs, key).into());

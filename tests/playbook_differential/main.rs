@@ -5,8 +5,6 @@
 //! compared, what is not, and how a case is written: `tests/playbook_cases/README.md`. Most of Ansible's
 //! answers are on record: see `tests/support/peers.rs`.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-
 mod case;
 mod compare;
 #[path = "../support/peers.rs"]

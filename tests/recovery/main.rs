@@ -5,7 +5,6 @@
 //!
 //! Scenarios in which etcd's versions behave differently run on the oldest and on the newest, the others on
 //! one of the two. `make test-all` rotates that one by seed, and `make reliability` runs both.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 #[macro_use]
 #[path = "../support/tiers.rs"]

@@ -32,11 +32,7 @@ impl Writer {
     }
 
     pub(crate) fn last(&self) -> (i64, State) {
-        self.history
-            .borrow()
-            .last_key_value()
-            .map(|(at, state)| (*at, state.clone()))
-            .unwrap_or_default()
+        self.history.borrow().last_key_value().map_or_default(|(at, state)| (*at, state.clone()))
     }
 
     /// One revision: two keys are put, one of them with a lease, and sometimes a range is deleted.

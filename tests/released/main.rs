@@ -1,7 +1,6 @@
 //! What worked with an earlier commit still works (docs/upgrading.md). Each directory here has a commit's name, and
 //! what its build printed, wrote and stored; `tests/released_crate.rs` is the same for the crate, and
 //! `tests/recovery/released.rs` for hosts.
-#![expect(clippy::unwrap_used, reason = "a test says what failed by failing")]
 
 mod command_line;
 mod playbooks;

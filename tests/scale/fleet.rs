@@ -126,7 +126,7 @@ impl Fleet {
         let mut kibibytes = 0;
         while run.try_wait().unwrap().is_none() {
             kibibytes = kibibytes.max(memory_of(run.id()).unwrap_or_default());
-            assert!(start.elapsed() < Duration::from_secs(900), "it does not end");
+            assert!(start.elapsed() < Duration::from_mins(15), "it does not end");
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         Ran {

@@ -3,11 +3,7 @@
 //! The servers are ours: thousands of the real ones need more memory than this machine has, and don't misbehave on
 //! request. Tasks run in a real shell.
 
-#![expect(
-    clippy::unwrap_used,
-    clippy::print_stdout,
-    reason = "a test that fails says where, and how much it took"
-)]
+#![expect(clippy::print_stdout, reason = "a test that fails says where, and how much it took")]
 
 mod fleet;
 mod server;

@@ -32,12 +32,11 @@ pub(crate) fn kind(host: &str) -> &str {
 
 /// Starts the bastion, and gives its port.
 pub(crate) async fn bastion(key: PrivateKey, answer: Option<Answer>) -> u16 {
-    let config = Arc::new(Config {
-        keys: vec![key],
-        auth_rejection_time_initial: Some(Duration::ZERO),
-        inactivity_timeout: None,
-        ..Config::default()
-    });
+    let mut config = Config::default();
+    config.keys = vec![key];
+    config.auth_rejection_time_initial = Some(Duration::ZERO);
+    config.inactivity_timeout = None;
+    let config = Arc::new(config);
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let server = Server { name: "bastion".to_owned(), config, answer, busy: Arc::default() };

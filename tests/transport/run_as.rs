@@ -131,7 +131,7 @@ async fn sudo_that_requires_a_terminal_gets_one() {
             User::make(Some(&format!("Defaults:@USER@ requiretty\n@USER@ ALL=(ALL) {rule}")));
         let (_sshd, pool) = host_of(&user);
         let connection = connect(&pool).await;
-        let password = Some(user.password.expose()).filter(|_| rule == "ALL");
+        let password = (rule == "ALL").then(|| user.password.expose());
         let run_as = User::run_as(Sudo, "root", password);
         carries_everything(&connection, &run_as).await;
         let wrong = Command::new("id").run_as(Some(User::run_as(Sudo, "root", Some("no"))));

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The time limit for taking the binaries out of an image and sending them.
-const DEADLINE: Duration = Duration::from_secs(1800);
+const DEADLINE: Duration = Duration::from_mins(30);
 /// Succeeds if a host can run a temporary etcd.
 const HAS_BINARIES: &str = "has_etcd_and_client || find_etcd_image";
 /// The name of the `tar` in the temporary directory.
@@ -166,7 +166,7 @@ fn parts(manifest: &Manifest) -> Vec<&Part> {
 }
 
 fn version(manifest: &Manifest) -> String {
-    manifest.etcd.as_ref().map(|etcd| etcd.version.clone()).unwrap_or_default()
+    manifest.etcd.as_ref().map_or_default(|etcd| etcd.version.clone())
 }
 
 fn unusable(error: io::Error) -> Failure {

@@ -19,7 +19,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 
 /// For what is a gigabyte at most. A store that takes it slowly counts as well.
-const DEADLINE: Duration = Duration::from_secs(1800);
+const DEADLINE: Duration = Duration::from_mins(30);
 
 /// A host that is reached.
 #[derive(Debug, Clone)]

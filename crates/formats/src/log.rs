@@ -91,7 +91,7 @@ impl Entry {
     fn text(&self) -> String {
         // These two messages stand in front of every startup error, whatever its cause.
         let says_nothing = ["command failed", "discovery failed"].contains(&&*self.message);
-        let message = Some(&self.message).filter(|_| !says_nothing || self.error.is_none());
+        let message = (!says_nothing || self.error.is_none()).then_some(&self.message);
         let parts = message.into_iter().chain(&self.subject).chain(&self.error);
         let text = parts.map(String::as_str).collect::<Vec<_>>().join(": ");
         text.split_whitespace().collect::<Vec<_>>().join(" ")

@@ -42,7 +42,7 @@ pub fn with_nodes(known: &Inventory) -> Inventory {
 /// The control planes and the workers that the distribution manages.
 pub fn nodes(inventory: &Inventory) -> [Vec<String>; 2] {
     let groups = conventions(inventory).node_groups;
-    groups.map(|groups| groups.map(|group| inventory.group_hosts(group))).unwrap_or_default()
+    groups.map_or_default(|groups| groups.map(|group| inventory.group_hosts(group)))
 }
 
 /// The hosts on which a server runs the control plane.

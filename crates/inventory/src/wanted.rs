@@ -99,8 +99,8 @@ impl Members {
                     .or_else(|| did_you_mean(&near))
                     .or_else(|| {
                         let host = shell_word(inventory.hosts().next()?);
-                        Some(format!("to get the cluster's inventory from that host: `rrecover inventory discover {host} --into inventory.ini`"))
-                            .filter(|_| groups.keys().all(|name| name == "all" || name == "ungrouped"))
+                        groups.keys().all(|name| name == "all" || name == "ungrouped")
+                            .then(|| format!("to get the cluster's inventory from that host: `rrecover inventory discover {host} --into inventory.ini`"))
                     })
                     .unwrap_or_else(|| "check that `-i` names the cluster's inventory".to_owned()),
             ));

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 /// Another process may be building everything from nothing, Kubernetes included.
-const WAIT: Duration = Duration::from_secs(7500);
+const WAIT: Duration = Duration::from_mins(125);
 
 /// The lab's part of the cache: `lab/` in `$RRECOVER_CACHE`, else in `~/.cache/rrecover`. Made when
 /// missing.

@@ -256,7 +256,7 @@ pub(super) async fn prepare(
     password: Option<&Secret>,
 ) -> Result<Vec<String>, LabError> {
     // Everything goes through standard input: the password must not be seen among processes.
-    let password = password.map(Secret::expose).unwrap_or_default();
+    let password = password.map_or_default(Secret::expose);
     let more = kube::pod_network(spec, host) + &kube::packaged::prepare(spec, host);
     let input = format!("KEY='{}'\nPASSWORD='{password}'\n{PREPARE}{more}", public_key.trim());
     let keys = Process::docker()

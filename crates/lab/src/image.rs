@@ -11,7 +11,7 @@ const PACKAGES: &str = "systemd,systemd-sysv,dbus,libpam-systemd,openssh-server,
                         iptables,procps,ca-certificates,openssl,curl,conntrack,socat,ebtables,\
                         ethtool,kmod,libdevmapper1.02.1";
 const FINISH: &str = include_str!("scripts/finish-image.sh");
-const BUILD: Duration = Duration::from_secs(900);
+const BUILD: Duration = Duration::from_mins(15);
 
 /// The name of the image that a lab's hosts boot from, after making sure that it is there.
 pub async fn need() -> Result<String, LabError> {

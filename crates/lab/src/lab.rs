@@ -123,7 +123,12 @@ impl Lab {
         let prefix = rrecover_base::quote(prefix);
         let lines = self.etcdctl(host, &format!("get --prefix {prefix}")).await?;
         let lines: Vec<&str> = lines.lines().collect();
-        Ok(lines.chunks_exact(2).map(|pair| (pair[0].to_owned(), pair[1].to_owned())).collect())
+        Ok(lines
+            .as_chunks::<2>()
+            .0
+            .iter()
+            .map(|pair| (pair[0].to_owned(), pair[1].to_owned()))
+            .collect())
     }
 
     /// Waits until every host that runs and is to be of etcd (the group `etcd`, or the control plane

@@ -124,7 +124,7 @@ pub(super) async fn create(
         return Ok(subnet);
     }
     let routes = Process::new("ip").args(["-4", "route"]).finish().await;
-    let routes = routes.map(|finished| finished.stdout).unwrap_or_default();
+    let routes = routes.map_or_default(|finished| finished.stdout);
     for third in 0..=255 {
         let subnet = Subnet { numbers: [10, 213, third], ipv6 };
         if routes.contains(&subnet.to_string()) {

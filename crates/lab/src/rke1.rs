@@ -16,7 +16,7 @@ const SETTINGS: &str = include_str!("scripts/rke1/cluster.yml");
 const PACKAGES: [&str; 4] =
     ["busybox-static", "nginx", "libnginx-mod-stream", "containernetworking-plugins"];
 /// The build and `rke up` each take three minutes on two idle processors.
-const DEADLINE: Duration = Duration::from_secs(1800);
+const DEADLINE: Duration = Duration::from_mins(30);
 
 /// The links to binaries in the lab's directory.
 pub(super) const LINKS: [&str; 2] = ["rke", "kubectl"];

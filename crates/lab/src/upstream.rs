@@ -12,7 +12,7 @@ const FETCH: &str = include_str!("scripts/fetch-release.sh");
 const BUILD_ETCD: &str = include_str!("scripts/build-etcd.sh");
 const DOWNLOAD: Duration = Duration::from_secs(600);
 /// A minute on two idle processors.
-const BUILD: Duration = Duration::from_secs(1800);
+const BUILD: Duration = Duration::from_mins(30);
 
 /// Puts the programs of an etcd release into the new directory `place`.
 pub(super) async fn etcd(release: &str, place: &Path) -> Result<(), LabError> {

@@ -66,7 +66,7 @@ impl Diagnosis {
 /// Describes the checks that were skipped or timed out on responding members.
 fn unchecked(view: &EtcdView<'_>) -> Vec<String> {
     let hashes = view.hashes_unconfirmed().map(|_| {
-        let why = view.hashes_skipped().map(|why| format!(" ({why})")).unwrap_or_default();
+        let why = view.hashes_skipped().map_or_default(|why| format!(" ({why})"));
         format!("the members' hashes were not compared{why}")
     });
     let slow: Vec<&EtcdNode<'_>> = view.nodes.iter().filter(|node| node.slow()).collect();

@@ -72,7 +72,7 @@ pub fn certificate(path: &str, pem: &str) -> Option<Certificate> {
     let validity = body.validity();
     let common_name = |name: &Name| {
         let found = name.common_name().ok().flatten();
-        found.map(|name| name.value().to_string()).unwrap_or_default()
+        found.map_or_default(|name| name.value().to_string())
     };
     Some(Certificate {
         path: path.to_owned(),

@@ -6,7 +6,7 @@ use std::io::Write;
 use std::time::Duration;
 
 /// The timeout for one copy. A database has up to 8 GiB.
-const COPYING: Duration = Duration::from_secs(900);
+const COPYING: Duration = Duration::from_mins(15);
 /// A copy that was made while etcd wrote may be inconsistent.
 const ATTEMPTS: usize = 3;
 

@@ -103,10 +103,7 @@ async fn inspect(
         ("data", data.unwrap_or_else(|| etcd.data_dir.clone())),
         ("patience", (limits.host.as_secs() / 2).max(2).to_string()),
         ("known", versions().remove(connection.host()).unwrap_or_default()),
-        (
-            "server_unit",
-            Distribution::of_server(&etcd.unit).map(|_| etcd.unit.clone()).unwrap_or_default(),
-        ),
+        ("server_unit", Distribution::of_server(&etcd.unit).map_or_default(|_| etcd.unit.clone())),
         (
             "encryption",
             layout

@@ -104,7 +104,7 @@ pub(super) fn with_pods(
     NodeFacts {
         added_by_hand: added_by_hand(layout.read_pods(), &configured),
         has_kubeadm_config: stored.is_some(),
-        etcd_endpoints: stored.as_deref().map(etcd_endpoints).unwrap_or_default(),
+        etcd_endpoints: stored.as_deref().map_or_default(etcd_endpoints),
         endpoint: endpoint(sections, stored.as_deref(), layout),
         static_pod_path: layout.static_pod_path.clone(),
         manifests: layout.read_pods().to_vec(),
@@ -273,9 +273,7 @@ pub fn manifest(path: &str, text: &str) -> PodManifest {
         ..PodManifest::default()
     };
     let pod = match rrecover_base::yaml::parse(path, text) {
-        Ok(documents) => {
-            documents.first().map(rrecover_base::yaml::Node::value).unwrap_or_default()
-        }
+        Ok(documents) => documents.first().map_or_default(rrecover_base::yaml::Node::value),
         Err(problem) => {
             // The parser's message may quote the manifest, so only the line is reported.
             let line = problem.location.map(|at| format!(" at line {}", at.line));

@@ -95,7 +95,7 @@ mod tests {
                 touch io.containerd.metadata.v1.bolt/meta.db io.containerd.snapshotter.v1.native/metadata.db";
             let text = output(setup, log, "runtime_database . /run <log");
             let found = runtime_database(&Sections::parse(&text).unwrap());
-            found.map(|it| it.path.rsplit('/').next().unwrap().to_owned()).unwrap_or_default()
+            found.map_or_default(|it| it.path.rsplit('/').next().unwrap().to_owned())
         };
         let start = "time=\"1\" level=info msg=\"starting containerd\"\n";
         let booted = "time=\"1\" level=info msg=\"containerd successfully booted in 1s\"\n";

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 const RELAY: &str = r#"exec 3<>"/dev/tcp/$0/$1" 4<&0 || exit
 echo; { cat <&4 >&3; kill $$; } >/dev/null 2>&1 & exec cat <&3"#;
 /// A follower connects again after this time.
-const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+const LIFETIME: Duration = Duration::from_hours(24);
 /// The bytes that may wait for the reader.
 const AHEAD: usize = 256 << 10;
 

@@ -75,7 +75,7 @@ impl Catalog for Modules {
     }
 
     fn preview(&self, module: &str, args: &Map<String, Value>) -> Vec<String> {
-        modules::find(module).map(|module| module.preview(&Args(args.clone()))).unwrap_or_default()
+        modules::find(module).map_or_default(|module| module.preview(&Args(args.clone())))
     }
 
     fn module(&self, name: &str) -> Option<&'static dyn Module> {

@@ -133,8 +133,7 @@ async fn other_tokens(
             variables(&[("unit", &*server.unit), ("joins", if joins { "yes" } else { "no" })]);
         let script =
             [PREAMBLE, &inputs, &server_layout(), include_str!("decryption_check.sh")].concat();
-        let tokens =
-            output(pool, name, script).await.map(|it| it.stdout_text()).unwrap_or_default();
+        let tokens = output(pool, name, script).await.map_or_default(|it| it.stdout_text());
         let fits =
             |names: &str| names.split(' ').any(|name| needed.bootstrap.iter().any(|it| it == name));
         if needed.is_encrypted && tokens.lines().any(|it| it == "plain") {

@@ -338,7 +338,7 @@ impl Session {
             Ok(ProbeHost {
                 name: name.to_owned(),
                 paths: self.paths(name)?,
-                client_url: etcd.map(|host| host.client_url.clone()).unwrap_or_default(),
+                client_url: etcd.map_or_default(|host| host.client_url.clone()),
                 peers: peers.clone(),
                 etcd: etcd.is_some(),
                 kube: (sends || all).then(|| self.kube_paths(name)).transpose()?,

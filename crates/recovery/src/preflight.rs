@@ -133,7 +133,7 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
 
 /// Returns one line per missing prerequisite on a host. Empty for an unreachable host: a step reports that error later.
 async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
-    let said = output(pool, host, script).await.map(|it| it.stdout_text()).unwrap_or_default();
+    let said = output(pool, host, script).await.map_or_default(|it| it.stdout_text());
     said.lines().map(str::to_owned).collect()
 }
 

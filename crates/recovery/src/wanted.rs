@@ -63,7 +63,7 @@ impl Session {
         let restores = matches!(wanted.goal, Goal::Recover | Goal::RollBack);
         let opened =
             wanted.backup.clone().or_else(|| restores.then(|| self.backup(&first).ok())?);
-        wanted.saved_keys = opened.map(|backup| backup.ca_keys).unwrap_or_default();
+        wanted.saved_keys = opened.map_or_default(|backup| backup.ca_keys);
         let given = self.lookup(&first, "etcd_snapshot")?;
         // An explicit `etcd_snapshot` replaces the backup's own snapshot, even if it is the same file.
         if let Some(backup) = wanted.backup.as_mut().filter(|_| given.is_some()) {

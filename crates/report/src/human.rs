@@ -270,7 +270,7 @@ impl Reporter for Human {
         match self.terminal.columns() {
             Some(_) => self.terminal.busy(with),
             None => {
-                self.say(&format!("{} {with}", jiff::ZonedDateTime::now().strftime("%H:%M:%S")))
+                self.say(&format!("{} {with}", jiff::ZonedDateTime::now().strftime("%H:%M:%S")));
             }
         }
     }

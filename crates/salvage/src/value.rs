@@ -87,7 +87,7 @@ pub(crate) fn quality(value: &[u8], offset: usize, has_blind_page: bool) -> Qual
         Quality::Suspect
     // JSON checks itself, except inside a long string.
     } else if has_blind_page
-        && !(is_json && value.chunks_exact(4 * SECTOR).all(|it| it.contains(&b'"')))
+        && !(is_json && value.as_chunks::<{ 4 * SECTOR }>().0.iter().all(|it| it.contains(&b'"')))
     {
         Quality::Opaque
     } else {

@@ -183,7 +183,7 @@ impl RestoreArgs {
         screen: &Screen,
     ) -> Result<(), Failure> {
         let questions = [
-            (Some(question).filter(|_| !self.yes), "--yes"),
+            ((!self.yes).then_some(question), "--yes"),
             (conflicts.filter(|_| !self.force_conflicts), "--force-conflicts"),
         ];
         for (question, option) in

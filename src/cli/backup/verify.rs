@@ -69,8 +69,7 @@ pub(super) async fn run(args: VerifyArgs, screen: &Screen) -> Result<ExitCode, F
                 .extend(gaps.map(|gaps| format!("the backup is also incomplete: {gaps}")));
             failure
         })?;
-    let said =
-        restored.map(|found| trial_result(&backup.manifest.parts, found)).unwrap_or_default();
+    let said = restored.map_or_default(|found| trial_result(&backup.manifest.parts, found));
     screen.result(&format!("backup {id}: {every} can be decrypted and is intact{said}"));
     let _ = complete([&backup.manifest])?;
     let manifest = backup.manifest;

@@ -70,7 +70,7 @@ impl<'g> Position<'g> {
         } else if word == "--" || self.ended {
             self.ended = true;
         } else if let Some((option, value)) = self.option(word) {
-            self.pending = Some(option).filter(|_| value.is_none());
+            self.pending = value.is_none().then_some(option);
             self.given.extend(value.map(|value| (option, value.to_owned())));
         } else if let Some(command) = self.command.find_subcommand(word) {
             self.command = command;

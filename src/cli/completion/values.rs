@@ -32,7 +32,7 @@ pub(super) fn of(position: &Position<'_>, argument: &Arg, word: &str) -> Vec<Can
         }
         _ => {
             let candidate = |value: &clap::builder::PossibleValue| {
-                let about = value.get_help().map(ToString::to_string).unwrap_or_default();
+                let about = value.get_help().map_or_default(ToString::to_string);
                 (value.get_name().to_owned(), about)
             };
             in_list(word, argument.get_possible_values().iter().map(candidate).collect())
@@ -94,11 +94,11 @@ fn variables(position: &Position<'_>, word: &str) -> Vec<Candidate> {
 }
 
 fn hosts(position: &Position<'_>) -> Vec<Candidate> {
-    inventory(position).map(|inventory| plain(inventory.hosts())).unwrap_or_default()
+    inventory(position).map_or_default(|inventory| plain(inventory.hosts()))
 }
 
 fn groups(position: &Position<'_>) -> Vec<Candidate> {
-    let groups = inventory(position).map(|inventory| inventory.groups()).unwrap_or_default();
+    let groups = inventory(position).map_or_default(|inventory| inventory.groups());
     plain(groups.keys().map(String::as_str))
 }
 

@@ -39,7 +39,7 @@ pub(super) async fn run(args: &CleanArgs, runs: &Runs) -> Result<String, Failure
         && Configuration::of_process()?.inventory().is_err()
         && let Ok(latest) = runs.latest(args.run.as_deref())
     {
-        target.sources.inventory = latest.invocation.as_ref().map(inventories).unwrap_or_default();
+        target.sources.inventory = latest.invocation.as_ref().map_or_default(inventories);
     }
     let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
     session.for_its_cluster()?;

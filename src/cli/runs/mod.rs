@@ -135,7 +135,7 @@ fn listed(runs: &[Run]) -> String {
 
 /// The same for 80 columns: IDs are shortened, times have no seconds, and the inventory is a heading.
 fn compact(runs: &[Run]) -> String {
-    let inventory = |run: &Run| run.invocation.as_ref().map(inventories).unwrap_or_default();
+    let inventory = |run: &Run| run.invocation.as_ref().map_or_default(inventories);
     let shared = |pair: &[Run]| {
         pair[0].id.bytes().zip(pair[1].id.bytes()).take_while(|(a, b)| a == b).count()
     };
@@ -159,18 +159,18 @@ fn compact(runs: &[Run]) -> String {
 /// One run in a line.
 fn row(run: &Run) -> Vec<String> {
     let call = run.invocation.as_ref();
-    let playbooks = call.map(|call| call.playbooks.join(" ")).unwrap_or_default();
+    let playbooks = call.map_or_default(|call| call.playbooks.join(" "));
     let start = run.state.as_ref().ok().and_then(|state| state.started_at.as_deref());
     let last = run.state.as_ref().ok().and_then(|state| state.last_at.as_deref());
     let last = last.filter(|_| Standing::of(run) != Standing::Running);
     let duration = start.and_then(|start| times::between(start, last));
     vec![
         run.id.clone(),
-        start.map(times::whole).unwrap_or_default(),
+        start.map_or_default(times::whole),
         duration.unwrap_or_default(),
         Standing::of(run).to_string(),
         playbooks,
-        call.map(|call| inventories(call).join(" ")).unwrap_or_default(),
+        call.map_or_default(|call| inventories(call).join(" ")),
     ]
 }
 

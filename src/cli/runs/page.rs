@@ -158,7 +158,7 @@ fn row(line: &Line, names: &TaskNames) -> Option<Value> {
         Record::Decided { decision } => {
             let seen = decision["diagnosis"]["sentence"].as_str().unwrap_or_default();
             let decision = serde_json::from_value::<Decision>(decision.clone());
-            note("decided", &decision.map(|it| in_short(&it)).unwrap_or_default(), seen)
+            note("decided", &decision.map_or_default(|it| in_short(&it)), seen)
         }
         Record::StepFinished { status: Status::Skipped, .. } => None,
         Record::StepFinished { step, status, msg, duration_ms, .. } => {

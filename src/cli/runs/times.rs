@@ -19,7 +19,7 @@ pub(in crate::cli) fn whole(at: &str) -> String {
 pub(super) fn of_run(id: &str) -> String {
     let at =
         ulid::Ulid::from_string(id).ok().and_then(|id| Timestamp::try_from(id.datetime()).ok());
-    at.map(|at| whole(&at.to_string())).unwrap_or_default()
+    at.map_or_default(|at| whole(&at.to_string()))
 }
 
 /// `04:09:12`, for a table whose heading says the rest.

@@ -97,7 +97,7 @@ fn has(hashes: &[String], known: &Checkpoint) -> bool {
 /// What the hosts keep of this run, and why others say nothing.
 async fn ask(run: &Run, mut target: TargetOptions) -> Result<(Vec<Known>, Vec<String>), Failure> {
     if target.sources.inventory.is_empty() {
-        target.sources.inventory = run.invocation.as_ref().map(inventories).unwrap_or_default();
+        target.sources.inventory = run.invocation.as_ref().map_or_default(inventories);
     }
     let mut session = Session::load(Opening::for_diagnosis(&target)?, &target, Vec::new())?;
     session.for_its_cluster()?;

@@ -140,7 +140,7 @@ impl Follower<'_> {
     }
 
     fn secret(&self) -> Vec<u8> {
-        self.key.to_bytes().map(|bytes| bytes.to_vec()).unwrap_or_default()
+        self.key.to_bytes().map_or_default(|bytes| bytes.to_vec())
     }
 
     /// Where the newest timeline of the store ends.

@@ -17,9 +17,9 @@ use tokio::time::timeout;
 use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 
 /// For restoring and starting; large databases take their time.
-pub(super) const START: Duration = Duration::from_secs(1800);
+pub(super) const START: Duration = Duration::from_mins(30);
 /// etcd is stopped after this time, even if the script that would stop it was killed.
-pub(super) const LIFETIME: Duration = Duration::from_secs(24 * 3600);
+pub(super) const LIFETIME: Duration = Duration::from_hours(24);
 /// For printing a version, and for ending.
 const PROMPT: Duration = Duration::from_secs(30);
 /// Defines the shell function `prepare_replay`.

@@ -234,7 +234,7 @@ impl Take for Choosing {
     }
 
     fn refused(&mut self, path: &str, reason: String) {
-        let kind = self.kinds.get(path).map(|kind| kind.name.clone()).unwrap_or_default();
+        let kind = self.kinds.get(path).map_or_default(|kind| kind.name.clone());
         self.chosen.unread.insert(kind, reason);
     }
 }

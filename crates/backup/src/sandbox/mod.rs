@@ -36,7 +36,7 @@ const SEALED: &str = include_str!("sealed.sh");
 const ENTER: &str = include_str!("enter.sh");
 
 /// The longest time that a sandbox runs.
-const LIFETIME: Duration = Duration::from_secs(12 * 3600);
+const LIFETIME: Duration = Duration::from_hours(12);
 /// The interval of heartbeats; the sandbox waits for thirty seconds.
 const BEAT: Duration = Duration::from_secs(1);
 /// How long the sandbox may take to stop.

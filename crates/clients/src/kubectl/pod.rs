@@ -133,7 +133,7 @@ impl From<Object> for Pod {
             deleting: metadata.deletion_timestamp.is_some(),
             grace_period: grace_period.unwrap_or(GRACE_PERIOD),
             finalizers: metadata.finalizers,
-            owner: owner.map(|owner| owner.kind).unwrap_or_default(),
+            owner: owner.map_or_default(|owner| owner.kind),
         }
     }
 }

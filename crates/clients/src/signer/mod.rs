@@ -138,7 +138,7 @@ impl<'a> Signer<'a> {
             .set("chain", self.chain)
             .set("extensions", extensions)
             .set("days", &days.to_string())
-            .set("valid_at", &valid_at.map(|time| time.to_string()).unwrap_or_default())
+            .set("valid_at", &valid_at.map_or_default(|time| time.to_string()))
             .then(CA)
             .then(include_str!("sign.sh"))
             .run_with(&self.host, "signing a certificate", "openssl x509 -req", input)

@@ -81,7 +81,7 @@ pub enum SnapshotError {
 }
 
 fn needs(needed: Option<u64>) -> String {
-    needed.map(|bytes| format!(", but the database needs {bytes}")).unwrap_or_default()
+    needed.map_or_default(|bytes| format!(", but the database needs {bytes}"))
 }
 
 impl SnapshotError {

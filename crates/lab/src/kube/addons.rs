@@ -19,7 +19,7 @@ const RELEASES: [&str; 4] = ["1.13.2", "0.28.4", "0.8.1", "0.0.37"];
 /// Where the first control plane keeps the manifests.
 const MANIFESTS: &str = "/root/addons";
 const BUILD_DEADLINE: Duration = Duration::from_secs(3600);
-const INSTALL_DEADLINE: Duration = Duration::from_secs(900);
+const INSTALL_DEADLINE: Duration = Duration::from_mins(15);
 
 /// The add-ons in the cache.
 pub(crate) struct Addons {

@@ -16,7 +16,7 @@ const CRICTL_SCRIPT: &str = include_str!("../scripts/kube/build-crictl.sh");
 const BESIDE: [&str; 4] = ["2.3.4", "1.4.4", CRICTL, "1.9.1"];
 const CRICTL: &str = "1.34.0";
 /// About 400 MB.
-const FETCH: Duration = Duration::from_secs(1800);
+const FETCH: Duration = Duration::from_mins(30);
 /// Five minutes on two idle processors, and ten times that on busy ones.
 const BUILD: Duration = Duration::from_secs(7200);
 /// The compiler comes along, so that the machine's own version of it does not matter.

@@ -92,7 +92,7 @@ pub(super) fn of_pod(node: &Node<'_>, pod: Pod) -> Vec<String> {
         .zip(own.spec.as_ref())
         .map(|(then, now)| diff(&then.spec.settings(), &now.settings()));
     since_it_worked(node.host, &files, edits.unwrap_or_default()).unwrap_or_else(|| {
-        let differences = model(node, pod).map(|model| model.differences(own)).unwrap_or_default();
+        let differences = model(node, pod).map_or_default(|model| model.differences(own));
         differences.into_iter().take(MOST).chain(on_host(facts, &files)).collect()
     })
 }

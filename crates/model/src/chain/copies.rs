@@ -32,8 +32,7 @@ impl Peer<'_> {
         let own = node
             .host
             .wanted
-            .map(|it| identity(it, node.kube, node.api_server_flag(flag)))
-            .unwrap_or_default();
+            .map_or_default(|it| identity(it, node.kube, node.api_server_flag(flag)));
         let pairs = identity(self.wanted, self.kube, theirs).into_iter().zip(own);
         pairs.filter(|(theirs, own)| !theirs.is_empty() && !own.is_empty()).collect()
     }

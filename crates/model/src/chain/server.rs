@@ -36,7 +36,7 @@ pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
         Fault::new("the SQLite database on WHO exists only as an open file", remedy).seen([seen])
     } else if let Some(damage) = server.damage() {
         let salvage = node.host.status.and_then(|it| it.etcd.as_ref()?.damaged());
-        let lines = salvage.map(Salvage::lines).unwrap_or_default();
+        let lines = salvage.map_or_default(Salvage::lines);
         if salvage.is_some_and(|it| it.found.is_some()) {
             // The datastore's diagnosis compares the salvage with the backups.
             Fault::new("the SQLite database on WHO is damaged", Remedy::default()).seen(lines)

@@ -25,10 +25,7 @@ pub(super) fn diagnose(view: &EtcdView<'_>) -> Diagnosis {
         verdict: Verdict::Ok,
         severity: Severity::Ok,
         sentence,
-        ..diagnosis(
-            view,
-            salvage::of_server(view).map(|it| salvage::ways(view, it)).unwrap_or_default(),
-        )
+        ..diagnosis(view, salvage::of_server(view).map_or_default(|it| salvage::ways(view, it)))
     }
 }
 

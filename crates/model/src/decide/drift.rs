@@ -169,7 +169,7 @@ fn missing(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> Option<Remedy> {
         0 => "; until then, one more failure loses quorum",
         _ => "",
     };
-    let add = add_in_place_of(view, hosts[0]).map(|add| format!(" (`{add}`)")).unwrap_or_default();
+    let add = add_in_place_of(view, hosts[0]).map_or_default(|add| format!(" (`{add}`)"));
     let way = if together_they_return(view, hosts) {
         format!(
             "bring {list} back online one at a time, each followed by `{PLAY}`: together they would form \

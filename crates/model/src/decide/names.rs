@@ -57,7 +57,7 @@ pub(super) fn staying(node: &EtcdNode<'_>) -> JoiningMember {
     let first = |urls: Option<&Vec<String>>| urls.and_then(|urls| urls.first()).cloned();
     JoiningMember {
         host: node.label(),
-        name: member.map(|member| member.name.clone()).unwrap_or_default(),
+        name: member.map_or_default(|member| member.name.clone()),
         peer_url: first(member.map(|member| &member.peer_urls)).unwrap_or_default(),
         client_url: first(member.map(|member| &member.client_urls)).unwrap_or_default(),
         learner: false,

@@ -21,7 +21,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         let listed = node.member.iter().flat_map(|member| &member.peer_urls);
         if !wanted.is_empty() && !listed.clone().any(|url| same_url(url, wanted)) {
             draft.etcd.readdress.push(ReaddressedMember {
-                id: node.member.as_ref().map(Member::hex_id).unwrap_or_default(),
+                id: node.member.as_ref().map_or_default(Member::hex_id),
                 host: member.host.clone(),
                 from: listed.cloned().collect(),
                 peer_url: wanted.to_owned(),

@@ -277,7 +277,7 @@ impl<'a> Leaving<'_, 'a> {
         let wanted = self.view.wanted.nodes.iter().find(|node| node.host == host)?;
         let node = self.kube_view.name(wanted);
         let seen = self.kube_view.node(&node);
-        let mut addresses = seen.map(|seen| seen.addresses.clone()).unwrap_or_default();
+        let mut addresses = seen.map_or_default(|seen| seen.addresses.clone());
         addresses.extend(wanted.address.clone().filter(|address| !addresses.contains(address)));
         Some(LeavingNode {
             host: host.to_owned(),

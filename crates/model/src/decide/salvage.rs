@@ -79,7 +79,7 @@ pub(super) fn must_be_confirmed(
     if found.holes.is_none() {
         return Ok(());
     }
-    let lines = examination(view, host).map(Salvage::lines).unwrap_or_default();
+    let lines = examination(view, host).map_or_default(Salvage::lines);
     let refuse = |reason: String| {
         RefusalBuilder::new("P13", reason).seen(lines.iter().map(|it| format!("{host}: {it}")))
     };
@@ -177,7 +177,7 @@ pub(super) fn complete(
     (host, found): Source<'_>,
     draft: &mut DecisionBuilder,
 ) {
-    let lines = examination(view, host).map(Salvage::lines).unwrap_or_default();
+    let lines = examination(view, host).map_or_default(Salvage::lines);
     draft.confirm.push(format!("salvage the data on {host}: {}", lines.join("; ")));
     let mut hold = Vec::new();
     if found.holes.is_some() {

@@ -169,7 +169,7 @@ type Order = (
 fn order(node: &EtcdNode<'_>) -> Order {
     let source = source(node);
     let run = node.etcd().and_then(EtcdHost::cut_off_run).unwrap_or_default().to_owned();
-    let advanced = node.view.map(rank).unwrap_or_default();
+    let advanced = node.view.map_or_default(rank);
     (
         node.declared(),
         source,

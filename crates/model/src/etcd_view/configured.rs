@@ -40,7 +40,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     let most = found.into_iter().max_by_key(|(list, times)| (*times, list.len()));
     let learners = learners(status);
     let mut members: Vec<Member> = Vec::new();
-    for (name, url) in most.map(|(list, _)| list).unwrap_or_default() {
+    for (name, url) in most.map_or_default(|(list, _)| list) {
         let learner = learners.contains(&&name);
         match members.iter_mut().find(|member| member.name == name) {
             Some(member) => member.peer_urls.push(url),

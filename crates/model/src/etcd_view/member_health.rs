@@ -299,8 +299,7 @@ fn running_or_not(view: &EtcdView<'_>, host: &HostStatus, etcd: &EtcdHost) -> Ju
             because(MemberVerdict::Unknown, format!("etcd runs, but doesn't answer{hint}: {why}"))
         }
         Unit::Inactive => {
-            let server =
-                host.server().map(|it| format!(" with {}.service", it.unit)).unwrap_or_default();
+            let server = host.server().map_or_default(|it| format!(" with {}.service", it.unit));
             because(
                 MemberVerdict::EtcdDown,
                 format!("etcd is stopped{server}; its data is still in `{path}`"),

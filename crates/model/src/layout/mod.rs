@@ -119,7 +119,7 @@ impl Layout {
         }
         if !configuration.is_member() {
             layout.kubernetes.clone_from(&facts.kubernetes);
-            let paths = layout.pod().map(PodManifest::etcd_paths).unwrap_or_default();
+            let paths = layout.pod().map_or_default(PodManifest::etcd_paths);
             let path = |key: &str| paths.get(key).cloned();
             layout.take_data(path("ETCD_DATA_DIR"), path("ETCD_WAL_DIR"));
             return layout;
@@ -210,7 +210,7 @@ impl Layout {
         ];
         let differs = |(name, found, source): (&str, &String, Option<&String>)| {
             let declared = variable(name).filter(|it| it.trim_end_matches('/') != found)?;
-            let source = source.map(|source| format!(" ({source})")).unwrap_or_default();
+            let source = source.map_or_default(|source| format!(" ({source})"));
             Some(format!(
                 "the inventory has `{name}: {declared}`, but rrecover uses `{found}`{source}, like etcd"
             ))

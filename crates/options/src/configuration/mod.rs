@@ -93,7 +93,7 @@ impl Configuration {
             ..Self::default()
         };
         let (entries, mut problems) =
-            found.file.as_ref().map(|path| read(path, directory)).unwrap_or_default();
+            found.file.as_ref().map_or_default(|path| read(path, directory));
         let base = found.file.as_deref().and_then(Path::parent).unwrap_or(directory);
         for setting in SETTINGS {
             let Some(set) = value_of(setting, &entries, base, environment, directory) else {
@@ -180,7 +180,7 @@ impl Configuration {
         section: &'static str,
         key: &'static str,
     ) -> (Vec<String>, PathBuf) {
-        let base = self.get(section, key).map(|set| set.base.clone()).unwrap_or_default();
+        let base = self.get(section, key).map_or_default(|set| set.base.clone());
         (self.words(section, key).unwrap_or_default(), base)
     }
 

@@ -42,8 +42,8 @@ impl<'a> Attempt<'a> {
         item: Option<usize>,
     ) -> Result<Self, String> {
         let (keyed, services, options) = (task.keyed, task.services, task.options);
-        let facts_of = Some(place.host.clone())
-            .filter(|_| place.delegated && keyed.delegate_facts(&scope) == Ok(true));
+        let facts_of = (place.delegated && keyed.delegate_facts(&scope) == Ok(true))
+            .then(|| place.host.clone());
         let args = scope.render_map(&keyed.task.args).map_err(|error| explained(&error))?;
         let args = task.checked(args)?;
         let (tries, delay) = keyed.tries(&scope)?;

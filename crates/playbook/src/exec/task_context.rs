@@ -65,6 +65,6 @@ fn check_choice(parameter: &Parameter, value: &Value) -> Result<(), String> {
         return Ok(());
     }
     let choices = parameter.choices.join(", ");
-    let hint = parameter.hint.map(|hint| format!("; {hint}")).unwrap_or_default();
+    let hint = parameter.hint.map_or_default(|hint| format!("; {hint}"));
     Err(format!("`{}` must be one of {choices}, not `{text}`{hint}", parameter.name))
 }

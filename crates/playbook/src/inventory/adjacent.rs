@@ -154,7 +154,7 @@ fn files_below(directory: &Path, depth: usize, files: &mut Files) -> Vec<PathBuf
 /// The variables of a file; none, with the mistakes noted, when it has any.
 pub(super) fn load_file(path: &Path, files: &mut Files) -> Variables {
     let text = files.text(path);
-    text.map(|text| parse(&path.display().to_string(), &text, files)).unwrap_or_default()
+    text.map_or_default(|text| parse(&path.display().to_string(), &text, files))
 }
 
 /// The variables of a YAML or JSON text. What is valid JSON is read as JSON, as Ansible does: there

@@ -64,7 +64,7 @@ impl Inventory {
     fn group_variables(&self, name: &str) -> Map<String, Value> {
         let mut variables = Variables::new();
         let group = self.tree.groups.get(name);
-        variables.extend(group.map(|group| group.variables.clone()).unwrap_or_default());
+        variables.extend(group.map_or_default(|group| group.variables.clone()));
         for place in self.adjacent.inventory.iter().chain(self.adjacent.playbook.values()) {
             variables.extend(place.groups.get(name).cloned().unwrap_or_default());
         }

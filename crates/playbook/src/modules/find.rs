@@ -270,7 +270,7 @@ impl Search {
     ) -> Result<(), ModuleError> {
         // One level more is looked at than is wanted: Ansible counts it as examined.
         let deepest = if wanted.recurse { wanted.depth.map(|depth| depth + 1) } else { Some(1) };
-        let deepest = deepest.map(|depth| format!("-maxdepth {depth} ")).unwrap_or_default();
+        let deepest = deepest.map_or_default(|depth| format!("-maxdepth {depth} "));
         let follow = if wanted.follow { "-L " } else { "" };
         let script = format!(
             "cd {} 2>/dev/null || exit {NO_DIRECTORY}\ndate +%s; umask\n\

@@ -122,7 +122,7 @@ impl WantedGroup {
             Some(group) if self.id.is_some_and(|id| id != group.id) => Change::Number,
             Some(_) => return Ok(None),
         };
-        let id = self.id.map(|id| format!("-g {id} ")).unwrap_or_default();
+        let id = self.id.map_or_default(|id| format!("-g {id} "));
         let shared = if self.shared { "-o " } else { "" };
         if !seen.has("program groupadd") {
             return Err(ModuleError::Refused {
@@ -133,7 +133,7 @@ impl WantedGroup {
         let force = if self.force { "-f " } else { "" };
         let system = if self.system { "-r " } else { "" };
         let limit = |key: &str, limit: Option<u64>| {
-            limit.map(|limit| format!("-K {key}={limit} ")).unwrap_or_default()
+            limit.map_or_default(|limit| format!("-K {key}={limit} "))
         };
         let limits = limit("GID_MIN", self.id_min) + &limit("GID_MAX", self.id_max);
         Ok(Some(match change {

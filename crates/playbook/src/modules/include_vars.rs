@@ -155,15 +155,13 @@ impl Directory {
     }
 
     fn counts(&self, path: &Path) -> Result<bool, ModuleError> {
-        let name =
-            path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+        let name = path.file_name().map_or_default(|name| name.to_string_lossy().into_owned());
         let skipped = self.ignored.contains(&name)
             || self.matching.as_ref().is_some_and(|pattern| !pattern.is_match(&name));
         if skipped {
             return Ok(false);
         }
-        let end =
-            path.extension().map(|end| end.to_string_lossy().into_owned()).unwrap_or_default();
+        let end = path.extension().map_or_default(|end| end.to_string_lossy().into_owned());
         if self.extensions.contains(&end) {
             return Ok(true);
         }

@@ -104,6 +104,5 @@ fn tail(stderr: &str) -> String {
         .lines()
         .rev()
         .find(|line| !line.trim().is_empty())
-        .map(|line| format!(": {}", line.trim()))
-        .unwrap_or_default()
+        .map_or_default(|line| format!(": {}", line.trim()))
 }

@@ -54,9 +54,8 @@ impl Module for Script {
             }
             return Ok(Outcome { skipped: true, msg, ..Outcome::default() });
         }
-        let base = file.file_name().map(|name| name.to_string_lossy()).unwrap_or_default();
-        let program =
-            args.text("executable")?.map(|program| format!("{program} ")).unwrap_or_default();
+        let base = file.file_name().map_or_default(|name| name.to_string_lossy());
+        let program = args.text("executable")?.map_or_default(|program| format!("{program} "));
         let chdir = match args.text("chdir")? {
             Some(directory) => format!("cd {} || exit\n", expand(&directory)),
             None => String::new(),

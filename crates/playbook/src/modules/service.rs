@@ -60,7 +60,7 @@ impl Module for Service {
     }
 
     fn preview(&self, args: &Args) -> Vec<String> {
-        WantedService::read(args).map(|wanted| wanted.preview()).unwrap_or_default()
+        WantedService::read(args).map_or_default(|wanted| wanted.preview())
     }
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {

@@ -193,7 +193,7 @@ fn unchanged(seen: &Seen) -> Outcome {
 
 /// Adds what is registered of a path.
 pub(super) fn with_entry(mut outcome: Outcome, entry: Option<&Entry>) -> Outcome {
-    outcome.values.extend(entry.map(Entry::registered).unwrap_or_default());
+    outcome.values.extend(entry.map_or_default(Entry::registered));
     outcome
 }
 

@@ -51,7 +51,7 @@ impl Layers<'_> {
     /// blocks and task, files read, results, parameters of roles and includes. Extra variables and
     /// the names that nothing may shadow come on top of this.
     pub fn scope(self, inventory: Map<String, Value>) -> Scope {
-        let (mut defaults, mut exported) = self.play.map(Play::exported).unwrap_or_default();
+        let (mut defaults, mut exported) = self.play.map_or_default(Play::exported);
         for role in &self.published {
             defaults.extend(role.exported_defaults.clone());
             exported.extend(role.exported_vars.clone());
@@ -66,7 +66,7 @@ impl Layers<'_> {
         if self.facts_open {
             scope = scope.open(Open::Facts).later(["ansible_facts".to_owned()]);
         }
-        scope = scope.extend(self.play.map(|play| play.vars.clone()).unwrap_or_default());
+        scope = scope.extend(self.play.map_or_default(|play| play.vars.clone()));
         scope = scope.extend(exported).extend(of_role(|role| &role.vars)).extend(self.vars);
         scope = scope.extend(self.read);
         if self.anything_open {

@@ -50,7 +50,7 @@ impl Catalog for Ansible {
     }
 
     fn preview(&self, module: &str, args: &Map<String, Value>) -> Vec<String> {
-        modules::find(module).map(|module| module.preview(&Args(args.clone()))).unwrap_or_default()
+        modules::find(module).map_or_default(|module| module.preview(&Args(args.clone())))
     }
 }
 

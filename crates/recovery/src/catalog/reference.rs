@@ -142,6 +142,6 @@ fn probes(text: &str) -> bool {
 fn parse() -> Result<Vec<Group>, String> {
     let documents = rrecover_base::yaml::parse("variables.yml", include_str!("variables.yml"));
     let documents = documents.map_err(|problem| problem.to_string())?;
-    let value = documents.first().map(rrecover_base::yaml::Node::value).unwrap_or_default();
+    let value = documents.first().map_or_default(rrecover_base::yaml::Node::value);
     serde_json::from_value(value).map_err(|error| error.to_string())
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 /// The deadline for listing a host's items. `du` may have to read large directories from a busy disk.
 pub(super) const LISTING: Duration = Duration::from_secs(120);
 /// The deadline for copying or removing a database, as in the playbooks.
-pub(super) const COPYING: Duration = Duration::from_secs(1800);
+pub(super) const COPYING: Duration = Duration::from_mins(30);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ItemKind {

@@ -89,7 +89,7 @@ pub(super) fn from_commit(
 /// other damage shows that the disk has lost writes that were synced, so such a value is then not trusted.
 fn needs(store: &Store, scan: &Scan, tree: &Tree) -> Quality {
     let is_damaged = |page: &u64| {
-        let commit = scan.root(*page).map(|it| Tree::of(store, scan, it)).unwrap_or_default();
+        let commit = scan.root(*page).map_or_default(|it| Tree::of(store, scan, it));
         commit.records.is_empty() || !commit.holes.is_empty()
     };
     if !tree.holes.is_empty() || scan.committed.iter().all(is_damaged) {

@@ -100,7 +100,7 @@ impl Log {
         };
         let compacting = request.compaction.map_or(0, |it| it.value.min(Revision::END.main));
         self.compacting = self.compacting.max(compacting);
-        let writes = request.txn.as_ref().map(super::request::Txn::writes).unwrap_or_default();
+        let writes = request.txn.as_ref().map_or_default(super::request::Txn::writes);
         for write in &writes {
             let Op::Put(put) = write else { continue };
             store.key(&put.key);

@@ -155,7 +155,7 @@ impl Pages<'_> {
         node.resize(pages * PAGE, 0);
         self.file.write_all(&node)?;
         self.next += pages as u64;
-        Ok((pairs.first().map(|(key, _)| key.clone()).unwrap_or_default(), page.to_vec()))
+        Ok((pairs.first().map_or_default(|(key, _)| key.clone()), page.to_vec()))
     }
 
     /// Writes the meta pages, and appends the digest.

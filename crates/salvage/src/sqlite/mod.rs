@@ -104,8 +104,7 @@ pub fn salvage(
 
 /// Reads a row again; empty if it is no longer there.
 fn payload(pages: &Pages, row: &Row) -> io::Result<Vec<u8>> {
-    let cells =
-        Node::parse(row.page, &pages.read(row.page)?).map(|it| it.cells).unwrap_or_default();
+    let cells = Node::parse(row.page, &pages.read(row.page)?).map_or_default(|it| it.cells);
     let Some(cell) = cells.iter().find(|cell| cell.id == row.id) else { return Ok(Vec::new()) };
     Ok(cell.payload(pages, &mut { usize::MAX })?.unwrap_or_default())
 }

@@ -28,7 +28,7 @@ impl Talk {
             RunAsMethod::Doas => {
                 // Without a terminal of its own it would ask on ours.
                 let how = if asks && self.terminal { "" } else { "-n" };
-                let flags = flags.map(without_n).unwrap_or_default();
+                let flags = flags.map_or_default(without_n);
                 format!("{} {flags} {how} -u {user} {marked}", program.unwrap_or("doas"))
             }
         }

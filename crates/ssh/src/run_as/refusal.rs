@@ -32,7 +32,7 @@ impl Talk {
         let words: Vec<&str> = words.into_iter().map(str::trim).filter(|w| !w.is_empty()).collect();
         let words = words.join("; ");
         let Some(run_as) = &self.run_as else {
-            let rc = rc.map(|rc| format!(", exit code {rc}")).unwrap_or_default();
+            let rc = rc.map_or_default(|rc| format!(", exit code {rc}"));
             return TransportError::Auth {
                 host: host.to_owned(),
                 user: self.user.clone(),

@@ -44,7 +44,7 @@ impl Options {
             port: 22,
             user: local_user.to_owned(),
             local_user: local_user.to_owned(),
-            home: home.0.as_ref().map(|home| home.display().to_string()).unwrap_or_default(),
+            home: home.0.as_ref().map_or_default(|home| home.display().to_string()),
             jump: String::new(),
         };
         let options = Self { values: IndexMap::new(), tokens, home: home.clone() };
@@ -124,7 +124,7 @@ impl Options {
             port: self.text("port").and_then(|port| port.parse().ok()).unwrap_or(22),
             user: self.text("user").unwrap_or(&self.tokens.local_user).to_owned(),
             alias: self.text("hostkeyalias").unwrap_or(&self.tokens.original).to_owned(),
-            jump: hops.last().map(|hop| hop.address.clone()).unwrap_or_default(),
+            jump: hops.last().map_or_default(|hop| hop.address.clone()),
             ..self.tokens
         };
         Ok(self)

@@ -124,8 +124,8 @@ impl<'a> Proof<'a> {
         let Some(strange) = own.strange() else { return Ok(own) };
         let host = self.host();
         let named = blame::variable(self.context, &strange);
-        let says = named.map(|name| format!(" (`{name}` in the inventory)")).unwrap_or_default();
-        let has = own.shown().map(|has| format!("; it has {has}")).unwrap_or_default();
+        let says = named.map_or_default(|name| format!(" (`{name}` in the inventory)"));
+        let has = own.shown().map_or_default(|has| format!("; it has {has}"));
         Err(ModuleError::Refused {
             reason: format!(
                 "{host} does not have the address {strange}{says}{has}. No member was added"

@@ -96,7 +96,7 @@ pub(super) fn relocate(
     address: Option<&str>,
 ) -> Result<(), String> {
     let told = file.get("ETCD_INITIAL_ADVERTISE_PEER_URLS").unwrap_or_default();
-    let told = split(told).map(|(_, host, _)| host.to_owned()).unwrap_or_default();
+    let told = split(told).map_or_default(|(_, host, _)| host.to_owned());
     let new = match address {
         Some(address) => bracketed(address),
         None => split(peer_url)?.1.to_owned(),

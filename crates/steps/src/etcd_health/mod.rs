@@ -90,7 +90,7 @@ impl Module for EtcdHealth {
         Ok(outcome
             .with("revision", view.revision())
             .with("cluster_id", format!("{:x}", view.cluster_id))
-            .with("leader", view.leader().map(|id| format!("{id:x}")).unwrap_or_default()))
+            .with("leader", view.leader().map_or_default(|id| format!("{id:x}"))))
     }
 }
 

@@ -208,7 +208,7 @@ impl Change<'_> {
         let leader = view.members.iter().find(|one| Some(one.id) == view.leader());
         let url =
             leader.filter(|_| view.leader_answer().is_some()).and_then(|it| it.client_urls.first());
-        let at = url.map(|url| format!("ETCDCTL_ENDPOINTS={}\n", quote(url))).unwrap_or_default();
+        let at = url.map_or_default(|url| format!("ETCDCTL_ENDPOINTS={}\n", quote(url)));
         let promote = format!("{at}client member promote {}", member.hex_id());
         let output = self.etcdctl.script(&promote).output(self.context).await?;
         if !output.success() {

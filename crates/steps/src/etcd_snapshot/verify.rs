@@ -76,7 +76,7 @@ impl Verified {
 
     /// Returns ` at revision N` for messages, or nothing if the revision is unknown.
     pub(super) fn at_revision(&self) -> String {
-        self.revision().map(|revision| format!(" at revision {revision}")).unwrap_or_default()
+        self.revision().map_or_default(|revision| format!(" at revision {revision}"))
     }
 
     /// Adds the snapshot's properties to the task's result. An unknown revision is 0.

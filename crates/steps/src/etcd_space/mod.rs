@@ -20,7 +20,7 @@ pub(super) struct EtcdSpace;
 const FILLS: &str = include_str!("fills.sh");
 
 /// The timeout for slow commands, enough for a database of 8 GiB on a slow disk.
-const LONG: Duration = Duration::from_secs(900);
+const LONG: Duration = Duration::from_mins(15);
 /// How long a member may take to become healthy after it was defragmented.
 const BACK: Duration = Duration::from_secs(120);
 /// Databases smaller than this many bytes are not worth defragmenting.
@@ -210,8 +210,7 @@ impl Space<'_> {
         words: &str,
         url: Option<&str>,
     ) -> Result<Result<(), Answer>, ModuleError> {
-        let at =
-            url.map(|url| format!("export ETCDCTL_ENDPOINTS={}\n", quote(url))).unwrap_or_default();
+        let at = url.map_or_default(|url| format!("export ETCDCTL_ENDPOINTS={}\n", quote(url)));
         let script = format!("{at}client_for 890 --command-timeout=880s {words}\n");
         let output =
             self.etcdctl.script(&script).output_with(self.context, Input::Empty, LONG).await?;

@@ -351,7 +351,7 @@ impl Join {
              kubelet`",
             context.connection.host(),
             reason.unwrap_or("kubeadm gave no reason"),
-            etcd.map(|complaint| format!("; etcd's log says: {complaint}")).unwrap_or_default(),
+            etcd.map_or_default(|complaint| format!("; etcd's log says: {complaint}")),
             self.directory
         )))
     }

@@ -185,7 +185,7 @@ impl Task<'_> {
         } else {
             let layout = kube_layout(context, self.args).await?;
             let pod = "kube-controller-manager";
-            let manifest = layout.pod(pod).map(|it| it.path.clone()).unwrap_or_default();
+            let manifest = layout.pod(pod).map_or_default(|it| it.path.clone());
             let script =
                 script_of(&layout).then(SYNC_DISKS).set("unit", "").set("manifest", &manifest);
             script.set("PROCESS", pod).set("WAIT", "120").then(&container_script())

@@ -34,7 +34,7 @@ impl<'a> Copy<'a> {
         match &repair.fix {
             RepairAction::Write { .. } => {
                 let text = repair.content.clone();
-                let digest = text.as_ref().map(digest).unwrap_or_default();
+                let digest = text.as_ref().map_or_default(digest);
                 let record = host
                     .record()
                     .filter(|it| it.files.get(path).is_some_and(|it| it.digest == digest));
@@ -205,7 +205,7 @@ fn credential(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
         (false, all) => {
             let subject =
                 all.first().map(|it| format!("subject {}, issued by {}", it.subject, it.issuer));
-            let names = all.first().map(|it| &it.names[..]).unwrap_or_default();
+            let names = all.first().map_or_default(|it| &it.names[..]);
             subject.into_iter().chain(addresses(names, file.server.as_ref())).collect()
         }
     };
@@ -273,8 +273,7 @@ fn reissued(host: &Host<'_>, path: &str, how: &Regeneration) -> Effect {
         };
     };
     let (first, cas) = (old.identities.first(), kept(host, path));
-    let mut last =
-        addresses(first.map(|it| &it.names[..]).unwrap_or_default(), old.server.as_ref());
+    let mut last = addresses(first.map_or_default(|it| &it.names[..]), old.server.as_ref());
     let is_foreign = |it: &&Identity| cas.iter().all(|ca| ca.subject != it.issuer);
     last.extend(first.filter(is_foreign).map(|it| format!("issued by {}", it.issuer)));
     comparing(Some(last), Some(addresses(&how.names, how.server.as_ref())))

@@ -24,7 +24,7 @@ pub(super) fn of(
     let node = host.node();
     let changed = node.as_ref().and_then(|node| manifest_after(node, repair));
     let copy = Copy::of(host, repair).filter(|_| changed.is_none());
-    let mut effect = copy.as_ref().map(|copy| contents::effect(host, copy)).unwrap_or_default();
+    let mut effect = copy.as_ref().map_or_default(|copy| contents::effect(host, copy));
     if let Some((node, (pod, result))) = node.as_ref().zip(changed.as_ref()) {
         effect.settings = Some(of_pod(node, *pod, result.as_ref()));
     } else if let RepairAction::RemoveFlag { paths, flag } = &repair.fix {

@@ -181,7 +181,7 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
 fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
     let error = node.kube.facts.exits.get(pod.name())?.error.as_deref()?;
     let model = changes::model(node, pod).filter(|model| model.manifest.image == own.image);
-    let mut flags = model.as_ref().map(|model| model.reverting(own)).unwrap_or_default();
+    let mut flags = model.as_ref().map_or_default(|model| model.reverting(own));
     flags.retain(|flag, value| {
         !OF_DATA.contains(&flag.as_str()) && value.as_deref() != Some(REDACTED)
     });

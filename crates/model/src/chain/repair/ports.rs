@@ -18,7 +18,7 @@ pub(super) fn name_listener<'a>(host: &Host<'a>, fault: &mut Fault) -> Option<&'
     let mut all = status.kube().into_iter().flat_map(|kube| &kube.facts.listeners).chain(of_etcd);
     let listener =
         all.find(|it| it.port == port && it.address.zip(address).is_none_or(|(a, b)| a == b))?;
-    let unit = listener.unit.as_ref().map(|unit| format!(" ({unit})")).unwrap_or_default();
+    let unit = listener.unit.as_ref().map_or_default(|unit| format!(" ({unit})"));
     fault.evidence.push(format!("port {port} is used by {}{unit}", listener.process));
     Some(listener)
 }

@@ -31,7 +31,7 @@ impl Ending<'_, '_> {
             return Ok(());
         }
         for one in due.iter().copied().filter(is_kubeadms) {
-            let keys = ca_of(one).map(|ca| signers::keys_of(self.view, ca)).unwrap_or_default();
+            let keys = ca_of(one).map_or_default(|ca| signers::keys_of(self.view, ca));
             if keys.is_empty() {
                 let reason = format!(
                     "no reachable host has the key of the CA `{}`, which signs the new certificate of {host}",

@@ -144,7 +144,7 @@ fn key_at<'a>(line: &'a str, at: &Range<usize>, in_value: bool) -> Option<&'a st
     let key = match word.split_once('=') {
         // Base64 may end with this sign.
         Some((key, "")) => Some(key).filter(|it| !it.contains(char::is_numeric)),
-        Some((key, value)) => Some(key).filter(|_| !value.starts_with('=')),
+        Some((key, value)) => (!value.starts_with('=')).then_some(key),
         None if is_flag(word) || rest.starts_with(['=', ':']) => Some(word),
         None => word.strip_suffix(':'),
     }?;

@@ -145,7 +145,7 @@ impl PodSpec {
 
     fn host_path(&self, mount: &Value) -> Option<String> {
         let volume = items(&self.0["spec"]["volumes"]).find(|it| it["name"] == mount["name"])?;
-        let below = mount["subPath"].as_str().map(|path| format!("/{path}")).unwrap_or_default();
+        let below = mount["subPath"].as_str().map_or_default(|path| format!("/{path}"));
         Some(format!("{}{below}", volume["hostPath"]["path"].as_str()?))
     }
 
@@ -377,7 +377,7 @@ fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut Str
             }
         }
         Value::Object(fields) => {
-            let variable = fields.get("name").map(text).unwrap_or_default().to_uppercase();
+            let variable = fields.get("name").map_or_default(text).to_uppercase();
             for (key, value) in fields {
                 each_text(if key == "value" { &variable } else { key }, value, visit);
             }

@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
         let binary = line.split(' ').find(|word| word.starts_with('/') && file_name(word) == name);
         let mut command = Command {
             binary: binary.map(|path| Located::new(path, Origin::File, &source)),
-            path: variables.get("PATH").map(|it| it.value.clone()).unwrap_or_default(),
+            path: variables.get("PATH").map_or_default(|it| it.value.clone()),
             flags: Vec::new(),
         };
         let mut expanded = line.to_owned();

@@ -21,7 +21,7 @@ fn host(files: &[(&str, &str)]) -> Sources {
         files,
         manifest: |path, text| PodManifest {
             path: path.into(),
-            ..PodSpec::parse(text).map(|it| it.summary()).unwrap_or_default()
+            ..PodSpec::parse(text).map_or_default(|it| it.summary())
         },
     }
 }

@@ -15,7 +15,7 @@ pub(super) fn facts(seen: &Seen) -> Facts {
     let fraction = part(12).get(..6).filter(|digits| digits.parse::<u32>().is_ok());
     let fraction = fraction.unwrap_or("000000");
     let utc = epoch.parse().ok().and_then(|epoch| jiff::Timestamp::from_second(epoch).ok());
-    let utc = utc.map(|utc| utc.strftime("%Y-%m-%dT%H:%M:%S").to_string()).unwrap_or_default();
+    let utc = utc.map_or_default(|utc| utc.strftime("%Y-%m-%dT%H:%M:%S").to_string());
     let halves: Vec<(&str, &str)> = lines.filter_map(|line| line.split_once(' ')).collect();
     let date_time = json!({
         "year": year,

@@ -229,5 +229,5 @@ fn date(day: i64) -> String {
     let date = jiff::civil::date(1970, 1, 1);
     let days = jiff::Span::new().try_days(day);
     let date = days.ok().filter(|_| day >= 0).and_then(|days| date.checked_add(days).ok());
-    date.map(|date| date.to_string()).unwrap_or_default()
+    date.map_or_default(|date| date.to_string())
 }

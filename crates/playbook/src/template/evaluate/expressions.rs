@@ -254,7 +254,7 @@ fn spelled(expression: &Expr<'_>) -> String {
         }
         Expr::Call(inner) => format!("{}()", spelled(&inner.expr)),
         Expr::Filter(inner) => {
-            let base = inner.expr.as_ref().map(spelled).unwrap_or_default();
+            let base = inner.expr.as_ref().map_or_default(spelled);
             format!("({base} | {})", inner.name)
         }
         _ => "…".to_owned(),

@@ -99,7 +99,7 @@ fn parse_int(text: &str, base: u32) -> Option<i128> {
     let lower = digits.to_ascii_lowercase();
     let prefixes = [("0x", 16), ("0o", 8), ("0b", 2)];
     let prefixed = prefixes.into_iter().find_map(|(prefix, of)| {
-        Some((lower.strip_prefix(prefix)?, of)).filter(|_| base == of || base == 0)
+        (base == of || base == 0).then_some((lower.strip_prefix(prefix)?, of))
     });
     let (digits, base) = match prefixed {
         Some((digits, of)) => (digits.to_owned(), of),

@@ -169,7 +169,7 @@ fn common_path(call: &Arguments<'_>) -> Result<Value, Error> {
     let split = |path: &String| -> Vec<String> {
         path.split('/').filter(|p| !p.is_empty() && *p != ".").map(str::to_owned).collect()
     };
-    let mut common = paths.first().map(split).unwrap_or_default();
+    let mut common = paths.first().map_or_default(split);
     for path in &paths {
         let same = common.iter().zip(split(path)).take_while(|(a, b)| *a == b).count();
         common.truncate(same);

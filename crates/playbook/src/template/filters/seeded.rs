@@ -120,7 +120,7 @@ impl Seeded {
 
     /// A number below `end`.
     pub(super) fn below(&mut self, end: u64) -> u64 {
-        let count = u64::BITS - end.leading_zeros();
+        let count = end.bit_width();
         loop {
             let drawn = self.bits(count.max(1));
             if drawn < end {

@@ -58,7 +58,7 @@ fn changeable<'a>(
 }
 
 fn no_entry(call: &Arguments<'_>) -> Error {
-    let key = call.get("key").map(ToString::to_string).unwrap_or_default();
+    let key = call.get("key").map_or_default(ToString::to_string);
     refuse(format!("the mapping has no entry `{key}`"))
 }
 

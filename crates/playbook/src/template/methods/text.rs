@@ -88,7 +88,7 @@ fn texts(parts: Vec<String>) -> Value {
 /// The first letter large, all others small.
 pub(in crate::template) fn capitalize(text: &str) -> String {
     let mut chars = text.chars();
-    let first = chars.next().map(|c| c.to_uppercase().to_string()).unwrap_or_default();
+    let first = chars.next().map_or_default(|c| c.to_uppercase().to_string());
     first + &chars.as_str().to_lowercase()
 }
 

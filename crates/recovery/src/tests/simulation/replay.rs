@@ -32,7 +32,7 @@ fn prediction(seed: u64) -> Option<Value> {
                 let text = format!("{fault:?}");
                 let (what, host) =
                     text.trim_end_matches(')').split_once('(').unwrap_or((&text, ""));
-                (what.to_owned(), host.parse().map(name).unwrap_or_default(), true)
+                (what.to_owned(), host.parse().map_or_default(name), true)
             }
         };
         let serving: Vec<String> = serving.iter().copied().map(name).collect();
