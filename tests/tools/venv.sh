@@ -1,10 +1,10 @@
 #!/bin/sh
 # Prints the directory with the programs of Python packages: venv.sh NAME VERSION PACKAGE...
-# Installs them first when they are not there: outside the repository, once per machine. A new VERSION
-# makes the environment anew.
+# Installs them first when they are not there: outside the repository, once per machine. A new VERSION,
+# or another Python, makes the environment anew.
 set -eu
 
-name=$1 version=$2
+name=$1 version="$2 $(python3 --version)"
 shift 2
 home=${RRECOVER_CACHE:-$HOME/.cache/rrecover}
 venv=$home/$name
