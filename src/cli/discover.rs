@@ -9,9 +9,9 @@ use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_options::typed;
 use rrecover_playbook::journal::clean_variables;
 use rrecover_probe::{self as probe, LookError, ProbeHost};
-use rrecover_recovery::Session;
 use rrecover_recovery::opening::Opening;
 use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{Session, logged_members};
 use rrecover_ssh::Pool;
 use serde_json::{Map, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -94,7 +94,9 @@ pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
 
 async fn read(pool: &Pool, host: ProbeHost) -> Result<Discovered, LookError> {
     let connection = pool.connect(&host.name).await?;
-    Box::pin(probe::discover(connection, pool.run_as(&host.name), &host)).await
+    let run_as = pool.run_as(&host.name);
+    let of_log = async |etcd: &_| logged_members(connection.clone(), run_as.clone(), etcd).await;
+    Box::pin(probe::discover(connection.clone(), run_as.clone(), &host, of_log)).await
 }
 
 /// Reads the hosts that `found` names, in parallel, for as long as one of them may know more.

@@ -4,6 +4,7 @@
 //! old disk. The member IDs in the data are reliable, so they take precedence whenever they can be read.
 
 use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};
+use super::url::share_url;
 
 /// A host with member data, intact or damaged, in its etcd data directory.
 #[derive(Clone, Copy)]
@@ -37,7 +38,8 @@ impl<'a> Replica<'a> {
     pub(super) fn revision(self) -> Option<i64> {
         let logged = || self.etcd.exact().map(|it| it.revision);
         let readable = self.etcd.damaged().and_then(|it| Some(it.found.as_ref()?.revision));
-        let stored = || self.etcd.data_revision().max(readable);
+        // The files show no revision if the database is gone.
+        let stored = || self.etcd.data_revision().max(readable.filter(|it| *it > 0));
         self.view().map(|view| view.revision).or_else(logged).or_else(stored)
     }
 
@@ -49,25 +51,46 @@ impl<'a> Replica<'a> {
             Some((own, other)) => {
                 own.last_entry < other.last_entry && own.revision != other.revision
             }
-            None => self.revision().zip(other.revision()).is_some_and(|(own, other)| own < other),
+            None => {
+                self.revision().zip(other.revision()).is_some_and(|(own, other)| own < other)
+                    || self.ends_before_log_of(other)
+            }
+        }
+    }
+
+    /// Whether this replica is whole, and the log of `other`, whose salvage has holes, continues after it. The revision
+    /// of such a salvage is only the highest one on the pages that are left.
+    fn ends_before_log_of(self, other: Self) -> bool {
+        let has_holes = |one: Self| one.etcd.damaged().is_some() && one.etcd.exact().is_none();
+        let Some(end) = other.etcd.last_entry() else { return false };
+        if has_holes(self) || !has_holes(other) || self.etcd.lineage() != other.etcd.lineage() {
+            return false;
+        }
+        let applied = self.etcd.progress.as_ref().map(|it| it.index);
+        match (self.view(), self.etcd.last_entry()) {
+            (Some(view), _) => view.raft_index < end.1,
+            (None, Some(own)) => own < end,
+            (None, None) => applied.is_some_and(|index| index < end.1),
         }
     }
 
     /// Whether an exact salvage of this replica has every acknowledged write of a cluster of at least `voters`: a
-    /// majority of the logs was read to its end, and none ends later.
+    /// majority of the logs was read to its end, and none ends later. Without the members, no majority is known.
     pub(super) fn salvages_all(self, status: &ClusterStatus, voters: usize) -> bool {
         let Some(own) = self.etcd.exact() else { return false };
         let logs = Replica::all(status)
             .filter(|one| !one.is_superseded(status))
             .filter_map(|one| one.etcd.exact());
+        let members = self.members(false).len();
         logs.clone().all(|it| it.last_entry <= own.last_entry)
-            && logs.count() >= crate::quorum::needed(voters.max(self.members(false).len()))
+            && members > 0
+            && logs.count() >= crate::quorum::needed(voters.max(members))
     }
 
     /// Returns the sorted IDs in this replica's member list; empty if unknown. Omits learners unless `learners` is set.
     pub(super) fn members(self, learners: bool) -> Vec<u64> {
-        let listed = self.view().and_then(|view| view.members.as_ref());
-        let mut members: Vec<(u64, bool)> = match listed {
+        let listed = self.view().and_then(|view| view.members.as_deref());
+        let mut members: Vec<(u64, bool)> = match listed.or(self.etcd.logged_members()) {
             Some(listed) => listed.iter().map(|one| (one.id, one.learner)).collect(),
             None => {
                 self.etcd.stored_members.iter().flatten().map(|one| (one.id, one.learner)).collect()
@@ -82,6 +105,11 @@ impl<'a> Replica<'a> {
     pub(super) fn ids(self) -> Vec<u64> {
         if let Some(view) = self.view() {
             return vec![view.member_id];
+        }
+        let urls = self.etcd.config.as_ref().map_or_default(|config| &config.peer_urls[..]);
+        let logged = self.etcd.logged_members().unwrap_or_default();
+        if let Some(own) = logged.iter().find(|one| share_url(&one.peer_urls, urls)) {
+            return vec![own.id];
         }
         let name = self.etcd.config.as_ref().map(|config| &config.name);
         let stored = self.etcd.stored_members.iter().flatten();

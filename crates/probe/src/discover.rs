@@ -11,7 +11,7 @@ use rrecover_model::kube::server::Datastore;
 use rrecover_model::kube::status::{KubeHost, NodeView};
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::Deployment;
-use rrecover_model::status::{EtcdHost, Member, Unit};
+use rrecover_model::status::{DataContent, EtcdHost, Member, Unit};
 use rrecover_model::url::{host_of, is_local};
 use rrecover_ssh::{Command, Connection, RunAs, quote};
 use std::net::IpAddr;
@@ -24,7 +24,7 @@ const NODES: &str = "/minions/";
 const PAGE: i64 = 50;
 
 /// Asks the host's own API server and member. What they do not tell comes from a copy of the host's etcd database, or
-/// else from its configuration.
+/// else from `logged_members`, which reads its write-ahead log, or else from its configuration.
 ///
 /// # Errors
 /// The host cannot be probed.
@@ -32,6 +32,7 @@ pub async fn discover(
     connection: Arc<dyn Connection>,
     run_as: Option<RunAs>,
     target: &ProbeHost,
+    logged_members: impl AsyncFnOnce(&EtcdHost) -> Result<Vec<Member>, String>,
 ) -> Result<Discovered, host::LookError> {
     let target = &with_server(&*connection, target).await?;
     let (limits, paths) = (ProbeLimits::patient(), target.kube.clone().unwrap_or_default());
@@ -50,7 +51,7 @@ pub async fn discover(
     found.known.nodes = !found.nodes.is_empty() || other.is_some();
     let access = EtcdAccess::new(Arc::clone(&connection), run_as.clone(), &target.paths, &look);
     if etcd.unit != Unit::Absent || !kube.as_ref().is_some_and(KubeHost::uses_remote_etcd) {
-        add_from_member(&mut found, &access, etcd).await;
+        add_from_member(&mut found, &access, etcd, logged_members).await;
     }
     let server = kube.as_ref().and_then(|it| it.facts.server.as_ref());
     if server.is_none_or(|it| it.datastore == Datastore::Etcd) {
@@ -118,7 +119,12 @@ fn add_server(found: &mut Discovered, kube: &KubeHost) {
 }
 
 /// Adds the members, and the nodes if they are unknown, from the host's own member or else from its data.
-async fn add_from_member(found: &mut Discovered, access: &EtcdAccess, etcd: &EtcdHost) {
+async fn add_from_member(
+    found: &mut Discovered,
+    access: &EtcdAccess,
+    etcd: &EtcdHost,
+    logged_members: impl AsyncFnOnce(&EtcdHost) -> Result<Vec<Member>, String>,
+) {
     let url = etcd.config.iter().flat_map(|config| &config.client_urls).next();
     if let Some(url) = url.filter(|_| etcd.running_for.is_some()) {
         found.members = access.member_list(url).await.unwrap_or_default();
@@ -140,6 +146,11 @@ async fn add_from_member(found: &mut Discovered, access: &EtcdAccess, etcd: &Etc
             Ok((members, nodes)) => add_stored(found, members, &nodes),
             Err(why) => found.gaps.push(why),
         }
+    }
+    let has_files = !matches!(etcd.data.content, DataContent::Missing | DataContent::Empty);
+    if has_files && found.members.is_empty() {
+        found.members =
+            logged_members(etcd).await.map_err(|why| found.gaps.push(why)).unwrap_or_default();
     }
     found.known.members = !found.members.is_empty();
 }

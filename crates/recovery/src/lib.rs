@@ -55,5 +55,6 @@ pub(crate) use observe::Patience;
 pub use operator::{Answer, Operator};
 pub(crate) use overruled::Given;
 pub use run::{Run, RunOptions};
+pub use salvage::logged_members;
 pub use selection::Selection;
 pub use session::Session;

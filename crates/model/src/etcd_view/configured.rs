@@ -5,7 +5,7 @@ use crate::goal::Goal;
 use crate::paths::Deployment;
 use crate::replica::{Replica, stragglers};
 use crate::status::{ClusterStatus, EtcdHost, HostStatus, Member};
-use crate::url::{same_url, share_url};
+use crate::url::{host_of, same_url, share_url};
 use std::collections::BTreeMap;
 
 /// Returns the member list that most hosts with data are configured with. It may be outdated.
@@ -63,7 +63,40 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
     if has_pods || (may_be_short && has_servers) {
         members.extend(joined_later(wanted, status, &members));
     }
+    members.extend(only_in_data(status, &members));
     members
+}
+
+/// Returns the members that the most advanced data lists beyond the `known` ones. Neither the configuration nor the
+/// inventory has to name them, and they may have quorum.
+fn only_in_data(status: &ClusterStatus, known: &[Member]) -> Vec<Member> {
+    let of_log =
+        |one: Replica<'_>| Some((one.etcd.last_entry()?, one.etcd.logged_members()?.to_vec()));
+    let of_database = |one: Replica<'_>| {
+        // A restore by etcd 3.4 leaves the old members in the database, the host's own among them.
+        let stored = one.etcd.stored_members.as_ref().filter(|_| one.ids().len() <= 1)?;
+        let members = stored.iter().map(|it| Member {
+            name: it.name.clone(),
+            peer_urls: it.peer_urls.clone(),
+            learner: it.learner,
+            ..Member::default()
+        });
+        Some((one.etcd.progress.as_ref().map(|at| (at.term, at.index))?, members.collect()))
+    };
+    let current = Replica::all(status).filter(|one| !one.is_superseded(status));
+    let lists = current.filter_map(|one| of_log(one).or_else(|| of_database(one)));
+    let is_known = |one: &Member| {
+        known.iter().any(|it| it.name == one.name || share_url(&it.peer_urls, &one.peer_urls))
+    };
+    let newest = lists.max_by_key(|(position, _)| *position).map_or_default(|(_, list)| list);
+    // A member without a name would count as never started, but the files may only lack the name.
+    let named = |one: Member| {
+        let address = host_of(one.peer_urls.first()?).to_owned();
+        Some(Member { name: if one.started() { one.name } else { address }, id: 0, ..one })
+    };
+    // A known member may be listed at its former address.
+    let more = newest.len().saturating_sub(known.len());
+    newest.into_iter().filter(|one| !is_known(one)).filter_map(named).take(more).collect()
 }
 
 /// Whether a host's log, or else its database, shows that a member was removed after the configuration was written. They
@@ -71,8 +104,9 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
 fn is_removed(etcd: &EtcdHost, (name, url): &(String, String)) -> bool {
     let Some(own) = &etcd.config else { return false };
     let has = |urls: &[String], url: &String| urls.iter().any(|it| same_url(it, url));
-    if let Some(logged) = etcd.salvage.as_ref().and_then(|it| it.peer_urls.as_ref()) {
-        return share_url(logged, &own.peer_urls) && !has(logged, url);
+    if let Some(logged) = etcd.logged_members() {
+        return logged.iter().any(|it| share_url(&it.peer_urls, &own.peer_urls))
+            && logged.iter().all(|it| !has(&it.peer_urls, url));
     }
     let stored = etcd.stored_members.as_deref().unwrap_or_default();
     stored.iter().any(|it| it.name == own.name || share_url(&it.peer_urls, &own.peer_urls))

@@ -1,6 +1,6 @@
 //! Defines what can be salvaged from a host's damaged datastore, as found on a copy of its files.
 
-use super::{ClusterStatus, EtcdHost};
+use super::{ClusterStatus, EtcdHost, Member};
 use rrecover_base::etcd_data::SnapshotFile;
 use serde::{Deserialize, Serialize};
 
@@ -13,9 +13,9 @@ pub struct Salvage {
     pub unexamined: Option<String>,
     /// What can be had from them; `None` if nothing.
     pub found: Option<Salvaged>,
-    /// The peer URLs of etcd's members at the end of the write-ahead log, if the files show them.
+    /// etcd's members at the end of the write-ahead log, if the files show them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub peer_urls: Option<Vec<String>>,
+    pub members: Option<Vec<Member>>,
 }
 
 /// A sound database on this machine that was built from the files.
@@ -80,6 +80,16 @@ impl EtcdHost {
     /// Returns the result of the examination, if it has found damage.
     pub(crate) fn damaged(&self) -> Option<&Salvage> {
         self.salvage.as_deref().filter(|it| !it.damage.is_empty())
+    }
+
+    /// Returns the members at the end of the write-ahead log, if it was read and shows them.
+    pub(crate) fn logged_members(&self) -> Option<&[Member]> {
+        self.salvage.as_ref()?.members.as_deref()
+    }
+
+    /// Returns the Raft term and index of the last entry of the write-ahead log, if it was read.
+    pub(crate) fn last_entry(&self) -> Option<(u64, u64)> {
+        Some(self.salvage.as_ref()?.found.as_ref()?.last_entry)
     }
 
     /// Returns the database that has every write of this host's files.

@@ -9,7 +9,7 @@ use rrecover_backup::Temporary;
 use rrecover_formats::{snapshot_file, sqlite};
 use rrecover_inventory::wanted::names;
 use rrecover_model::decision::SnapshotFile;
-use rrecover_model::status::{ClusterStatus, Holes, Salvage, Salvaged};
+use rrecover_model::status::{self, ClusterStatus, DataContent, Holes, Salvage, Salvaged};
 use rrecover_options::shared::OutputForm;
 use rrecover_salvage::etcd::Member;
 use rrecover_salvage::{self as salvage, Certainty, Damage, Options};
@@ -22,6 +22,8 @@ use std::path::{Path, PathBuf};
 
 /// How many older copies on the hosts are fetched, the newest first. The log reaches back to few.
 const MOST_COPIES: usize = 3;
+/// How many databases of other members are fetched, the intact ones first.
+const MOST_PEERS: usize = 2;
 
 fn text(error: impl Display) -> String {
     error.to_string()
@@ -59,10 +61,10 @@ impl Session {
             result.map(|result| (result, temporary))
         };
         match built.await {
-            Ok(((damage, found, peer_urls), temporary)) => {
+            Ok(((damage, found, members), temporary)) => {
                 let is_database_damaged = damage.database.is_some() && !files.is_sqlite;
                 let damage = damage.database.into_iter().chain(damage.log).collect();
-                let salvage = Salvage { damage, unexamined: None, found, peer_urls };
+                let salvage = Salvage { damage, unexamined: None, found, members };
                 Examined { of, salvage, is_database_damaged, _directory: Some(temporary) }
             }
             Err(why) => {
@@ -93,12 +95,12 @@ impl Work<'_> {
     async fn salvage(
         &self,
         status: &ClusterStatus,
-    ) -> Result<(Damage, Option<Salvaged>, PeerUrls), String> {
+    ) -> Result<(Damage, Option<Salvaged>, Members), String> {
         let Files { host, paths, is_sqlite, .. } = self.files;
         let (fingerprint, bytes) =
             self.copier(host).await?.copy_all(self.files, &self.directory).await?;
         self.screen.moving(&format!("Reading the data of {host}"), Some(bytes));
-        let (result, peer_urls) = if *is_sqlite {
+        let (result, members) = if *is_sqlite {
             (self.blocking(of_sqlite).await?, None)
         } else {
             self.of_etcd(status).await?
@@ -107,7 +109,7 @@ impl Work<'_> {
         let _ = std::fs::remove_file(self.directory.join("db"));
         let (salvaged, snapshot) = match result {
             Ok(result) => result,
-            Err(salvage::Error::Nothing(damage)) => return Ok((damage, None, peer_urls)),
+            Err(salvage::Error::Nothing(damage)) => return Ok((damage, None, members)),
             Err(error) => {
                 return Err(format!("{error}; TMPDIR needs space for three times the database"));
             }
@@ -117,15 +119,15 @@ impl Work<'_> {
         let salvage::Salvaged { damage, source, revision, last_entry, .. } = salvaged;
         let paths = paths.clone();
         let found = Salvaged { snapshot, source, revision, last_entry, holes, paths, fingerprint };
-        Ok((damage, Some(found), peer_urls))
+        Ok((damage, Some(found), members))
     }
 
-    async fn of_etcd(&self, status: &ClusterStatus) -> Result<(Built, PeerUrls), String> {
+    async fn of_etcd(&self, status: &ClusterStatus) -> Result<(Built, Members), String> {
         let read = |at: &Path, options: Options<'_>| {
             let member = Member::read(&at.join("db"), &at.join("log"), options)?;
-            member.peer_urls(&at.join("log")).map(|urls| (member, urls))
+            member.members(&at.join("log")).map(|members| (member, members))
         };
-        let (mut member, peer_urls) = self.blocking(read).await?.map_err(text)?;
+        let (mut member, members) = self.blocking(read).await?.map_err(text)?;
         for (number, base) in self.bases(status)?.into_iter().enumerate() {
             if !member.needs_copy() {
                 break;
@@ -152,10 +154,10 @@ impl Work<'_> {
             Ok((salvaged, snapshot_file::inspect(&path).map_err(io::Error::other)?))
         })
         .await
-        .map(|built| (built, peer_urls))
+        .map(|built| (built, members))
     }
 
-    /// Lists the older copies that the log may continue, those that are cheapest to get first.
+    /// Lists the databases that the log may continue, those that are cheapest to get first.
     fn bases(&self, status: &ClusterStatus) -> Result<Vec<Base>, String> {
         let given = self
             .session
@@ -175,9 +177,19 @@ impl Work<'_> {
             let inside = if copy.kind == "directory" { "/member/snap/db" } else { "" };
             Base::File(copy.host, copy.path + inside)
         });
+        let others = status.hosts.iter().filter(|(host, _)| **host != self.files.host);
+        let mut peers: Vec<_> = others
+            .filter_map(|(host, it)| Some((host, it.etcd.as_ref()?)))
+            .filter(|(_, etcd)| matches!(etcd.data.content, DataContent::Present { .. }))
+            .collect();
+        peers.sort_by_key(|(_, etcd)| super::is_suspect(etcd));
+        let peers = peers.into_iter().take(MOST_PEERS).map(|(host, etcd)| {
+            Base::File(Some(host.clone()), format!("{}/member/snap/db", etcd.data.path))
+        });
         Ok(given
             .map(|path| Base::File(None, path))
             .into_iter()
+            .chain(peers)
             .chain(copies)
             .chain([Base::Backup])
             .collect())
@@ -235,7 +247,7 @@ impl Work<'_> {
     }
 }
 
-/// An older copy of etcd's database.
+/// An older copy of etcd's database, or another member's.
 enum Base {
     /// A path on a host, or on this machine.
     File(Option<String>, String),
@@ -243,8 +255,8 @@ enum Base {
     Backup,
 }
 
-/// Those of etcd's members, if its files show them.
-type PeerUrls = Option<Vec<String>>;
+/// etcd's members, if its files show them.
+type Members = Option<Vec<status::Member>>;
 type Built = Result<(salvage::Salvaged, SnapshotFile), salvage::Error>;
 
 /// Salvages SQLite into an archive like that of a backup.

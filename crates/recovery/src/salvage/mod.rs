@@ -6,6 +6,9 @@
 mod build;
 mod check;
 mod copy;
+mod members;
+
+pub use self::members::logged_members;
 
 use self::copy::Files;
 use super::session::Session;

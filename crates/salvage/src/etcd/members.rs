@@ -8,18 +8,20 @@ use super::store::Store;
 use bytes::Bytes;
 use crc_fast::{CrcAlgorithm, checksum};
 use prost::Message;
+use rrecover_base::etcd_data::Member;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-/// The kind of entry that has a [`ConfChange`], and the kind of that which removes a member.
+/// The kind of entry that has a [`ConfChange`], and the kinds of those that add a voter and remove a member.
 const CONF_CHANGE: i32 = 1;
+const ADD_VOTER: i32 = 0;
 const REMOVE: i32 = 1;
 
-/// The peer URLs of each member ID.
-type Members = BTreeMap<u64, Vec<String>>;
+/// The members by their IDs.
+type Members = BTreeMap<u64, Member>;
 
 /// Raft's `ConfChange`.
 #[derive(Message)]
@@ -33,11 +35,26 @@ struct ConfChange {
     context: Bytes,
 }
 
-/// etcd's `RaftAttributes`. A promotion has no URLs.
-#[derive(Deserialize)]
+/// etcd's `RaftAttributes` and `Attributes`. A promotion has no URLs, and a member that is added has no name yet.
+#[derive(Default, Deserialize)]
+#[serde(default)]
 struct Attributes {
     #[serde(rename = "peerURLs")]
     peer_urls: Option<Vec<String>>,
+    #[serde(rename = "isLearner")]
+    is_learner: bool,
+    name: String,
+}
+
+impl Attributes {
+    fn of(json: &[u8]) -> Option<Self> {
+        serde_json::from_slice(json).ok()
+    }
+
+    fn member(self, id: u64) -> Member {
+        let peer_urls = self.peer_urls.unwrap_or_default();
+        Member { id, name: self.name, peer_urls, client_urls: Vec::new(), learner: self.is_learner }
+    }
 }
 
 /// etcd's `snappb.Snapshot`, the content of a `.snap` file.
@@ -65,13 +82,13 @@ struct Metadata {
     index: u64,
 }
 
-/// Returns the members' peer URLs at the end of `log`, given the `.snap` files in `directory`; `None` if the files leave
-/// a gap.
-pub(super) fn peer_urls(
+/// Returns the members at the end of `log`, given the `.snap` files in `directory`; `None` if the files leave a gap.
+/// Only the snapshot has the name of a member that was added later.
+pub(super) fn of_log(
     store: &Store,
     log: &Log,
     directory: &Path,
-) -> io::Result<Option<Vec<String>>> {
+) -> io::Result<Option<Vec<Member>>> {
     let entries = &log.entries;
     let paths = directory.read_dir()?.flatten().map(|entry| entry.path());
     let paths = paths.filter(|path| path.extension().is_some_and(|it| it == "snap"));
@@ -87,13 +104,19 @@ pub(super) fn peer_urls(
         }
         let Ok(change) = ConfChange::decode(entry.data) else { return Ok(None) };
         if change.kind != REMOVE {
-            let Some(urls) = urls_in(&change.context) else { return Ok(None) };
-            members.entry(change.member).or_default().extend(urls);
+            let Some(attributes) = Attributes::of(&change.context) else { return Ok(None) };
+            let changed = attributes.member(change.member);
+            let member = members.entry(change.member).or_insert_with(|| changed.clone());
+            member.learner &= change.kind != ADD_VOTER;
+            // An update may have failed, so the earlier URLs stay, after its own.
+            member.peer_urls.retain(|url| !changed.peer_urls.contains(url));
+            member.peer_urls.splice(..0, changed.peer_urls);
         } else if index <= entries.commit {
             members.remove(&change.member);
         }
     }
-    Ok(Some(members.into_values().flatten().collect()))
+    // What is left of the promotion of a member that was removed has no URLs.
+    Ok(Some(members.into_values().filter(|it| !it.peer_urls.is_empty()).collect()))
 }
 
 /// Returns the Raft index and the members of a `.snap` file; `None` if it is damaged.
@@ -104,12 +127,10 @@ fn of_snapshot(file: Bytes) -> Option<(u64, Members)> {
     let store: Value = serde_json::from_slice(&store).ok()?;
     let nodes = store.pointer("/Root/Children/0/Children/members/Children")?.as_object()?;
     let member = |(id, node): (&String, &Value)| {
-        let attributes = node.pointer("/Children/raftAttributes/Value")?.as_str()?;
-        Some((u64::from_str_radix(id, 16).ok()?, urls_in(attributes.as_bytes())?))
+        let of = |name| Attributes::of(node["Children"][name]["Value"].as_str()?.as_bytes());
+        let name = of("attributes").map_or_default(|it| it.name);
+        let id = u64::from_str_radix(id, 16).ok()?;
+        Some((id, Member { name, ..of("raftAttributes")?.member(id) }))
     };
     Some((metadata.index, nodes.iter().map(member).collect::<Option<_>>()?))
-}
-
-fn urls_in(json: &[u8]) -> Option<Vec<String>> {
-    Some(serde_json::from_slice::<Attributes>(json).ok()?.peer_urls.unwrap_or_default())
 }

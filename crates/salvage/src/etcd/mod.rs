@@ -25,6 +25,7 @@ use self::store::Store;
 use self::tree::Tree;
 use self::write::Content;
 use crate::{Certainty, Damage, Error, Options, Report, Salvaged, count};
+use rrecover_base::etcd_data;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -75,13 +76,12 @@ impl Member {
         Ok(Self { store, scan, log, exact })
     }
 
-    /// Returns the peer URLs of the cluster's members; `None` if the log and the `.snap` files in `directory` do not
-    /// show them.
+    /// Returns the cluster's members; `None` if the log and the `.snap` files in `directory` do not show them.
     ///
     /// # Errors
     /// A file on this machine cannot be read.
-    pub fn peer_urls(&self, directory: &Path) -> io::Result<Option<Vec<String>>> {
-        members::peer_urls(&self.store, &self.log, directory)
+    pub fn members(&self, directory: &Path) -> io::Result<Option<Vec<etcd_data::Member>>> {
+        members::of_log(&self.store, &self.log, directory)
     }
 
     /// Whether an older copy of the database could make the salvage exact.

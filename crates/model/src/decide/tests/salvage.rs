@@ -1,12 +1,12 @@
 //! Tests when a restore takes its data from a salvage.
 
 use super::join::wanting;
-use super::lab::{Lab, lab, three};
+use super::lab::{Lab, lab, peer, three};
 use super::{decide, decision, refusal};
 use crate::decision::{Action, SnapshotFile, Verdict, WantedCluster};
 use crate::goal::Goal;
 use crate::guard::{Change, Guard};
-use crate::status::{Holes, LogSign, Salvage, Salvaged, StoredMoment};
+use crate::status::{Holes, LogSign, Member, Salvage, Salvaged, StoredMoment};
 use crate::words::PLAY;
 
 /// The member crashes, and its files yield this revision with so many objects in doubt.
@@ -44,6 +44,46 @@ fn an_exact_salvage_of_the_only_member_loses_nothing() {
     let diagnosis = decision(&lab).diagnosis;
     assert_eq!((diagnosis.verdict, &*diagnosis.next), (Verdict::QuorumLostSurvivor, PLAY));
     assert!(!diagnosis.sentence.contains("lost"), "{}", diagnosis.sentence);
+}
+
+/// The only host of the inventory is a pod whose flags list only itself, and whose database is unreadable.
+fn first_of(logged: Option<&[u64]>) -> Lab {
+    let member = |id: &u64| Member { id: *id, peer_urls: vec![peer(*id)], ..Member::default() };
+    damaged(lab(1), "node1", 900, None).stacked().etcd("node1", |etcd| {
+        etcd.stored_members = None;
+        etcd.salvage.as_mut().unwrap().members = logged.map(|ids| ids.iter().map(member).collect());
+    })
+}
+
+#[test]
+fn members_that_only_the_log_shows_block_a_salvage() {
+    assert_eq!(salvage(&first_of(Some(&[1]))).1, "");
+    let refused = refusal(&first_of(Some(&[1, 2, 3])));
+    assert!(["I-02", "I-03"].contains(&&*refused.rule), "{refused:?}");
+}
+
+#[test]
+fn a_salvage_whose_members_are_unknown_may_lose_writes() {
+    assert_eq!(salvage(&first_of(None)).1, "writes after revision 900 of node1, if any");
+}
+
+#[test]
+fn a_stale_member_is_not_restored_over_a_later_log_without_a_database() {
+    let without_database = |last_index| {
+        let lab = damaged(three().wiped("node2").stopped_at("node3", 108), "node1", 0, Some(9));
+        let lab = lab.failed("node3", &[]).etcd("node3", |etcd| {
+            let found = Salvaged { revision: 108, last_entry: (2, 120), ..Salvaged::default() };
+            etcd.salvage = Some(Salvage { found: Some(found), ..Salvage::default() }.into());
+        });
+        let lab = lab.etcd("node1", |etcd| {
+            etcd.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry = (2, last_index);
+        });
+        let change = Change { restores_on: Some("node3".to_owned()), ..Change::default() };
+        Guard::default().check(&lab.wanted(), &lab.status(), &change)
+    };
+    assert!(without_database(120).is_ok());
+    let veto = without_database(320).unwrap_err();
+    assert!(format!("{veto:?}").contains("rr_restore_from=node1"), "{veto:?}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::{cases, decision};
 use crate::decision::Action;
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
-use crate::status::{EtcdHost, PeerList, Salvage, StoredMember};
+use crate::status::{EtcdHost, Member, PeerList, Salvage, StoredMember};
 use crate::url::host_of;
 use serde_json::json;
 
@@ -57,7 +57,9 @@ fn the_database_or_the_log_shows_that_a_configured_member_was_removed() {
         let nameless = |id: &u64| StoredMember { peer_urls: urls(&[*id]), ..Default::default() };
         let stored = Some(ids.iter().map(nameless).collect());
         assert_eq!(voters(&|etcd| etcd.stored_members.clone_from(&stored)), expected, "{ids:?}");
-        let logged = Salvage { peer_urls: Some(urls(ids)), ..Salvage::default() };
+        let member = |id: &u64| Member { peer_urls: urls(&[*id]), ..Member::default() };
+        let logged =
+            Salvage { members: Some(ids.iter().map(member).collect()), ..Salvage::default() };
         assert_eq!(voters(&|etcd| etcd.salvage = Some(logged.clone().into())), expected, "{ids:?}");
     }
 }

@@ -8,7 +8,9 @@ const LEARNERS: [&str; 2] = ["http://127.0.0.1:1", "http://127.0.0.1:2"];
 /// Returns the sorted peer URLs. `snap` is the directory below `member` in which `.snap` files are looked for.
 fn peer_urls(data: &Path, snap: &str) -> Option<Vec<String>> {
     let member = Member::read(&data.join("none"), &data.join("member/wal"), Options::default());
-    let mut urls = member.unwrap().peer_urls(&data.join("member").join(snap)).unwrap()?;
+    let members = member.unwrap().members(&data.join("member").join(snap)).unwrap()?;
+    assert!(members.iter().all(|it| it.learner == (it.peer_urls != [OWN])), "{members:?}");
+    let mut urls: Vec<_> = members.into_iter().flat_map(|it| it.peer_urls).collect();
     urls.sort();
     Some(urls)
 }
