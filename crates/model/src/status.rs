@@ -17,7 +17,9 @@ mod sample;
 mod second_cluster;
 
 pub use super::unit::Unit;
-pub use data::{DataContent, DataDir, Leftover, LeftoverKind, RestoreRecord, beside_data};
+pub use data::{
+    DataContent, DataDir, Leftover, LeftoverKind, RestoreRecord, WORKING_DIRECTORIES, beside_data,
+};
 #[doc(hidden)]
 pub use history::StoredMoment;
 pub use history::{DataCopy, RunMark, RunState, UnsafeSetting};

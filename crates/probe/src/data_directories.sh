@@ -1,6 +1,7 @@
 # shellcheck shell=sh
 # Prints `DEVICE:INODE PATH` for each directory with etcd's data, and writes nothing. The arguments are the directories
-# that etcd's configuration names. Fails if the search times out.
+# that etcd's configuration names. `labels` are those of the directories that runs create. Fails if the search times out.
+: inputs "${labels-}"
 
 print_directory() { [ ! -s "$1/member/snap/db" ] || printf '%s %s\n' "$(stat -L -c %d:%i "$1/member/snap/db")" "$1"; }
 
@@ -17,10 +18,10 @@ while read -r _ point type _; do
 	case $type in nfs* | cifs | smb* | ceph | autofs | fuse.*) set -- "$@" -path "$point" -prune -o ;; esac
 done </proc/mounts
 # Leaves out the volumes of containers, the etcd for events, and the data that runs have moved aside or prepared.
-run='0?????????????????????????*'
-found=$(timeout 15 find -H "$@" -maxdepth 4 \( -name containerd -o -name containers -o -name docker -o -name kubelet \
-	-o -name 'pvc-*' -o -name '*events*' -o -path /var/lib/rrecover -o -name "*rrecover-$run" -o -name "*new-$run" \) \
-	-prune -o -name member -print 2>/dev/null)
+set -- "$@" -maxdepth 4 \(
+for label in $labels; do set -- "$@" -name "*$label-0?????????????????????????*" -o; done
+found=$(timeout 15 find -H "$@" -name containerd -o -name containers -o -name docker -o -name kubelet \
+	-o -name 'pvc-*' -o -name '*events*' -o -path /var/lib/rrecover \) -prune -o -name member -print 2>/dev/null)
 case $? in 124 | 143) exit 1 ;; esac
 printf '%s\n' "$found" | sort -u | while IFS= read -r member; do
 	# A database that is in use, and that the configuration does not name, belongs to another etcd.

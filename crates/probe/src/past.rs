@@ -6,6 +6,7 @@ use indexmap::{IndexMap, IndexSet};
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, kube_pod};
 use rrecover_model::kube::last_ran::{DataDirectory, Mirror, Objects};
+use rrecover_model::status::WORKING_DIRECTORIES;
 use rrecover_ssh::{Command, Connection, RunAs, quote};
 use std::time::Duration;
 
@@ -23,7 +24,12 @@ pub async fn data_directories(
     named: &[String],
 ) -> Option<Vec<DataDirectory>> {
     let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
-    let script = format!("set -- {}\n{}", words.join(" "), include_str!("data_directories.sh"));
+    let labels = WORKING_DIRECTORIES.map(|(_, label)| label).join(" ");
+    let script = format!(
+        "labels='{labels}'\nset -- {}\n{}",
+        words.join(" "),
+        include_str!("data_directories.sh")
+    );
     let search = async {
         let output = connection.run(Command::new(script).run_as(run_as.clone())).await.ok()?;
         let text = output.success().then(|| output.stdout_text())?;

@@ -1,17 +1,8 @@
 //! Provides shell functions for etcd's data directory and the directories that a run creates next to it.
 
 use super::{RELABEL, SYNC_DISKS};
-use rrecover_model::status::beside_data;
+use rrecover_model::status::{WORKING_DIRECTORIES, beside_data};
 use rrecover_playbook::modules::Context;
-
-/// Each path variable of the scripts, with the label that appears in its directory's name.
-const NAMES: [(&str, &str); 5] = [
-    ("aside", "rrecover"),
-    ("new", "new"),
-    ("trial", "trial"),
-    ("scratch", "scratch"),
-    ("undone", "undone"),
-];
 
 /// Shell functions that find and stop the etcd that uses `$data_dir`.
 pub const PROCESS: &str = include_str!("process.sh");
@@ -22,7 +13,7 @@ pub fn script() -> String {
         let line = |(variable, word)| {
             format!("{variable}=\"{}\"\n", beside_data("$data_dir", mount_point, word, "$run"))
         };
-        NAMES.map(line).concat()
+        WORKING_DIRECTORIES.map(line).concat()
     };
     format!(
         "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{RELABEL}{SYNC_DISKS}{PROCESS}{}",

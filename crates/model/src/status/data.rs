@@ -30,6 +30,15 @@ impl DataDir {
     }
 }
 
+/// The directories that a run creates for etcd's data: each one's variable in the scripts, and the label in its name.
+pub const WORKING_DIRECTORIES: [(&str, &str); 5] = [
+    ("aside", "rrecover"),
+    ("new", "new"),
+    ("trial", "trial"),
+    ("scratch", "scratch"),
+    ("undone", "undone"),
+];
+
 /// Returns the path of a run's working directory. It is next to the data directory, or inside a data directory that is
 /// a mount point and so cannot be renamed. Both places are on the data's disk, so every move is a rename.
 pub fn beside_data(directory: &str, mount_point: bool, what: &str, run: &str) -> String {
