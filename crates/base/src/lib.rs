@@ -7,9 +7,19 @@ pub mod text;
 pub mod units;
 pub mod yaml;
 
+use std::path::PathBuf;
+
 /// Whether the text of an I/O error is that of `ENOSPC` or `EDQUOT`.
 pub fn is_out_of_space(reason: &str) -> bool {
     reason.contains("No space left") || reason.to_lowercase().contains("quota exceeded")
+}
+
+/// Returns `$XDG_STATE_HOME/rrecover`, or else `~/.local/state/rrecover`. `variable` reads the environment.
+pub fn state_directory(variable: impl Fn(&str) -> Option<String>) -> Option<PathBuf> {
+    let absolute = |name| variable(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let state =
+        absolute("XDG_STATE_HOME").or_else(|| absolute("HOME").map(|h| h.join(".local/state")))?;
+    Some(state.join("rrecover"))
 }
 
 /// Quotes `text`, if necessary, so that `sh` reads it as one word.

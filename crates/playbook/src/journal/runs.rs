@@ -118,10 +118,7 @@ pub fn new_id() -> String {
 
 /// Where runs are kept: `$XDG_STATE_HOME/rrecover/runs`, else `~/.local/state/rrecover/runs`.
 pub fn root(variable: impl Fn(&str) -> Option<String>) -> Option<PathBuf> {
-    let absolute = |name| variable(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let state =
-        absolute("XDG_STATE_HOME").or_else(|| absolute("HOME").map(|h| h.join(".local/state")))?;
-    Some(state.join("rrecover/runs"))
+    Some(rrecover_base::state_directory(variable)?.join("runs"))
 }
 
 /// Every run under `root`, the newest first.

@@ -17,7 +17,6 @@ use file::{Entry, Mark, append, host_field, read_entries};
 use sha2::{Digest as _, Sha256};
 use std::fs::OpenOptions;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
-use std::path::Path;
 
 /// A server's key as it is written in `known_hosts`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -210,9 +209,6 @@ impl KnownHost {
             reason: format!("the key cannot be written to `{}`: {error}", path.display()),
             hint: "use a writable `known_hosts` file".into(),
         };
-        if path == Path::new("/dev/null") {
-            return Ok(());
-        }
         if let Some(directory) = path.parent().filter(|d| !d.as_os_str().is_empty()) {
             let mut builder = std::fs::DirBuilder::new();
             builder.recursive(true).mode(0o700).create(directory).map_err(failed)?;

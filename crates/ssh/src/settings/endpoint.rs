@@ -68,9 +68,13 @@ impl Defaults {
         let files = |name: &str, default: Vec<PathBuf>| {
             if options.words(name).is_empty() { Ok(default) } else { options.paths(name) }
         };
+        let user_files = files("userknownhostsfile", self.ssh_files(USER_KNOWN_HOSTS))?;
+        let kept = |path: PathBuf| {
+            if path == "/dev/null" { self.own_known_hosts.clone() } else { Some(path) }
+        };
         Ok(Trust {
             policy,
-            files: files("userknownhostsfile", self.ssh_files(USER_KNOWN_HOSTS))?,
+            files: user_files.into_iter().filter_map(kept).collect(),
             global_files: files(
                 "globalknownhostsfile",
                 GLOBAL_KNOWN_HOSTS.map(PathBuf::from).into(),

@@ -242,6 +242,8 @@ pub struct Defaults {
     pub agent: Option<PathBuf>,
     /// The home directory: `~`, the default keys and `known_hosts`.
     pub home: Option<PathBuf>,
+    /// The file that takes the place of `UserKnownHostsFile /dev/null`, with which no key would ever be checked.
+    pub own_known_hosts: Option<PathBuf>,
     /// `~/.ssh/config` and `/etc/ssh/ssh_config`.
     pub ssh_config: Arc<SshConfig>,
 }
@@ -266,6 +268,7 @@ impl Default for Defaults {
             patience: CONNECT_TIMEOUT,
             agent: None,
             home: None,
+            own_known_hosts: None,
             ssh_config: Arc::default(),
         }
     }
@@ -277,11 +280,18 @@ impl Defaults {
     pub fn of_environment() -> Self {
         let path = |name| std::env::var_os(name).filter(|v| !v.is_empty()).map(PathBuf::from);
         let home = path("HOME");
+        // A systemd service without `User=` has no `HOME`.
+        let of_user = || Some(std::env::home_dir()?.to_str()?.to_owned());
+        let state = rrecover_base::state_directory(|name| match name {
+            "HOME" => of_user(),
+            _ => std::env::var(name).ok(),
+        });
         Self {
             local_user: super::local::user_name(),
             agent: path("SSH_AUTH_SOCK"),
             ssh_config: Arc::new(SshConfig::of_user(home.as_deref())),
             home,
+            own_known_hosts: state.map(|it| it.join("known_hosts")),
             ..Self::default()
         }
     }

@@ -3,7 +3,12 @@ use crate::error::Problem;
 use serde_json::{Map, Value, json};
 
 fn defaults() -> Defaults {
-    Defaults { local_user: "me".into(), home: Some("/home/me".into()), ..Defaults::default() }
+    Defaults {
+        local_user: "me".into(),
+        home: Some("/home/me".into()),
+        own_known_hosts: Some("/state/known_hosts".into()),
+        ..Defaults::default()
+    }
 }
 
 fn read_with(vars: Value, defaults: &Defaults) -> Result<Target, Problem> {
@@ -211,6 +216,8 @@ fn no_option_switches_the_host_key_check_off() {
     ] {
         assert_eq!(ssh(&read(vars)).0.trust.policy, HostKeyPolicy::AcceptNew);
     }
+    let discarded = read(json!({"ansible_ssh_common_args": "-o UserKnownHostsFile=/dev/null"}));
+    assert_eq!(ssh(&discarded).0.trust.files, [PathBuf::from("/state/known_hosts")]);
     let file =
         json!({"ansible_ssh_common_args": "-o UserKnownHostsFile='~/a /b' -o ConnectTimeout=3"});
     let target = read(file);
