@@ -37,6 +37,11 @@ pub(super) struct KubeInstall;
 /// Lets the loader find libraries that were copied.
 const REFRESH: &str = "/sbin/ldconfig 2>/dev/null || :";
 
+/// A package enables keepalived. With its peer's configuration, a host that reboots before it has joined would take the
+/// virtual address. `api_endpoint` enables it once the host serves.
+const DISABLE_KEEPALIVED: &str =
+    "! systemctl is-enabled --quiet keepalived 2>/dev/null || systemctl disable --quiet keepalived";
+
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("from"),
     Parameter::optional("node"),
@@ -108,6 +113,9 @@ async fn install(context: &Context, args: &Args) -> Result<Outcome, ModuleError>
     let changes = install.changes(&here, &there, &translation).await?;
     if !context.check {
         here.prepare(context, args).await?;
+        if survey.values("adapted").iter().any(|path| path.contains("keepalived")) {
+            context.must("disabling keepalived", DISABLE_KEEPALIVED).await?;
+        }
         for change in changes.iter().filter(|it| matches!(it, Change::Text(..))) {
             if here.files.contains_key(change.path()) {
                 survey::keep(context, args, "cp -p", change.path()).await?;
