@@ -25,21 +25,38 @@ const SILENCE: Duration = Duration::from_secs(60);
 impl BackupCreator<'_> {
     /// Refuses a cluster that was started without its data. Its backups would supersede those that have the data.
     pub(super) fn must_have_objects(&self, wanted: &WantedCluster) -> Result<(), Failure> {
-        let Some(causes) = started_empty(wanted, self.status) else { return Ok(()) };
-        let failure =
-            Failure::new(Kind::Refused, "the datastore is not saved: the cluster is empty");
-        Err(Failure { causes, ..failure }
-            .hint("no backup was taken; `rrecover diagnose` says how to bring the data back"))
+        started_empty(wanted, self.status).map_or(Ok(()), |causes| Err(empty(causes)))
     }
 
     /// Returns the lowest revision that an API server has shown to the probe, before anything was saved.
     fn shown_revision(&self) -> Option<i64> {
-        let shown = api_revisions(self.status).map(|(_, revision)| revision).min();
-        let mut kubes = self.status.hosts.values().filter_map(HostStatus::kube);
-        if shown.is_none() && kubes.any(|it| it.api.is_some()) {
+        if self.is_api_down() {
             self.console.talk("warning: no API server has listed the nodes, so nothing shows that this datastore is in use");
         }
-        shown
+        api_revisions(self.status).map(|(_, revision)| revision).min()
+    }
+
+    /// Whether the cluster has API servers, and none has answered.
+    fn is_api_down(&self) -> bool {
+        let mut kubes = self.status.hosts.values().filter_map(HostStatus::kube);
+        kubes.any(|it| it.api.is_some()) && api_revisions(self.status).next().is_none()
+    }
+
+    /// Refuses an etcd without Kubernetes objects while no API server can show that it is empty.
+    async fn must_have_namespaces(&self, access: &EtcdAccess, url: &str) -> Result<(), Failure> {
+        if !self.is_api_down() {
+            return Ok(());
+        }
+        match access.has_key_ending_with(url, "/namespaces/kube-system").await {
+            Ok(true) => {}
+            Ok(false) => {
+                return Err(empty(vec![format!("etcd at {url} has no namespace `kube-system`")]));
+            }
+            Err(why) => self
+                .console
+                .talk(&format!("warning: etcd may be empty; its keys cannot be listed: {why}")),
+        }
+        Ok(())
     }
 
     /// Tells a failure of SSH from one of etcd.
@@ -125,6 +142,7 @@ impl BackupCreator<'_> {
         let run_as = self.pool.run_as(name);
         let access = EtcdAccess::open(connection, run_as, name, &host.paths, SILENCE).await;
         let access = access.map_err(|error| failed(error.to_string()))?;
+        self.must_have_namespaces(&access, url).await?;
         if let Some(shown) = self.shown_revision().filter(|shown| *shown > view.revision) {
             // The probe may have asked the member first. A linearizable read makes a follower catch up.
             let again = access.views(std::slice::from_ref(url)).await.pop();
@@ -157,6 +175,13 @@ impl BackupCreator<'_> {
         let etcd = self.status.hosts.get(name)?.etcd.as_ref()?;
         Distribution::recognized(etcd)?.conventions().shell.snapshot
     }
+}
+
+/// The refusal of a datastore that has lost the cluster's objects.
+fn empty(causes: Vec<String>) -> Failure {
+    let failure = Failure::new(Kind::Refused, "the datastore is not saved: the cluster is empty");
+    Failure { causes, ..failure }
+        .hint("no backup was taken; `rrecover diagnose` says how to bring the data back")
 }
 
 /// Refuses a datastore at `revision` if the API has `shown` a later one before. Its backup would become the newest.

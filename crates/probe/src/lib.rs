@@ -22,6 +22,7 @@ pub mod exits;
 mod files;
 mod history;
 mod host;
+mod key_search;
 mod kube;
 mod kube_layout;
 pub mod kubeconfig_readers;
