@@ -52,6 +52,8 @@
       loop: "{{ kubeconfigs.files }}"
       loop_control:
         label: "{{ item.path }}"
+      # A diff would have the client's private key.
+      diff: false
 
     - name: Update the CA certificates
       copy:
