@@ -374,3 +374,14 @@ async fn data_that_is_gone_or_broken_is_seen() {
     assert_eq!(content("node3"), DataContent::Damaged { reason });
     assert!(etcd(&status, "node1").data.free_bytes > 0, "of the directory it would be in");
 }
+
+#[tokio::test]
+async fn a_key_is_found_under_any_prefix_and_without_quorum() {
+    let mut cluster = Cluster::start(newest_etcd(), "");
+    cluster.ctl(0, &["put", "/custom/namespaces/kube-system", "value"]);
+    cluster.kill(1);
+    cluster.kill(2);
+    let (access, url) = (cluster.access(0, Way::Tunnel).await, &cluster.nodes[0].client_url);
+    assert_eq!(access.has_key_ending_with(url, "/namespaces/kube-system").await, Ok(true));
+    assert_eq!(access.has_key_ending_with(url, "/namespaces/other").await, Ok(false));
+}

@@ -1,7 +1,7 @@
 //! `replace-ca` and `retire-ca`: another authority of Kubernetes signs, the old one is trusted no more, and pods keep
 //! running all the while.
 
-use crate::cut_off::kill_at;
+use crate::cut_off::{Operator as _, kill_at};
 use crate::rehearsal::Rehearsal;
 
 const SMALL: [&str; 3] = ["node1", "node2", "node3"];
@@ -77,8 +77,12 @@ pub(crate) async fn the_authority_is_replaced_and_pods_keep_running(cluster: &Re
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
     assert_eq!(before.lines().count(), pods, "{before}");
 
-    let replace = ["play", "replace-ca", "--yes"];
+    let replace = ["play", "replace-ca", "--yes", "--diff"];
     cluster.rrecover(&replace).exits(0).says("VERIFIED");
+    let mut search = std::process::Command::new("grep");
+    let found =
+        search.args(["-rl", "client-key-data: LS0t"]).arg(cluster.state()).output().unwrap();
+    assert_eq!(found.status.code(), Some(1), "a private key is in the journal: {found:?}");
     assert_eq!(cluster.kubectl("node1", CONTAINERS).await.unwrap(), before);
     cluster.trusts_the_new_one("replaced").await;
     // Whoever has only what was handed out before goes on, too.

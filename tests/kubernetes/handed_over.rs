@@ -34,10 +34,12 @@ pub(crate) async fn a_host_behind_a_firewall_does_not_hold_the_address(cluster: 
         .await;
     let prepare = format!(
         "set -e; apt-get -qq update; {INSTALL} --no-install-recommends keepalived; echo '{own}' >/etc/keepalived/keepalived.conf
+        iptables -A INPUT -i eth0 -p tcp --dport 2380 -j DROP
         iptables -A INPUT -i eth0 -p tcp --dport 8443 -j DROP; iptables -A INPUT -p 112 -j DROP"
     );
     cluster.on("node3", &prepare).await;
     for (reason, rule) in [
+        ("No member was added", "-i eth0 -p tcp --dport 2380"),
         ("cannot connect to the endpoint's port 8443", "-i eth0 -p tcp --dport 8443"),
         ("although `node1` holds it", "-p 112"),
     ] {

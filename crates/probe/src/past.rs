@@ -17,19 +17,24 @@ const SEARCH: Duration = Duration::from_secs(60);
 pub(super) const MUTATORS: [&str; 2] =
     ["mutatingwebhookconfigurations", "mutatingadmissionpolicies"];
 
+/// Returns the script that prints the directories with etcd's data.
+fn search_script(named: &[String]) -> String {
+    let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
+    let labels = WORKING_DIRECTORIES.map(|(_, label)| label).join(" ");
+    format!(
+        "labels='{labels}'\nset -- {}\n{}",
+        words.join(" "),
+        include_str!("data_directories.sh")
+    )
+}
+
 /// Finds every directory with etcd's data on a host, starting with those that are `named`; `None` after a timeout.
 pub async fn data_directories(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     named: &[String],
 ) -> Option<Vec<DataDirectory>> {
-    let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
-    let labels = WORKING_DIRECTORIES.map(|(_, label)| label).join(" ");
-    let script = format!(
-        "labels='{labels}'\nset -- {}\n{}",
-        words.join(" "),
-        include_str!("data_directories.sh")
-    );
+    let script = search_script(named);
     let search = async {
         let output = connection.run(Command::new(script).run_as(run_as.clone())).await.ok()?;
         let text = output.success().then(|| output.stdout_text())?;
@@ -99,4 +104,32 @@ fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
         versions,
         encryption_keys: Some(Vec::from_iter(keys)),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rrecover_model::status::beside_data;
+
+    #[test]
+    fn the_working_directories_of_runs_are_not_found() {
+        let root = tempfile::tempdir().unwrap();
+        let data = format!("{}/etcd", root.path().display());
+        let run = "01MBJW4ZH6Q5YGKA8FZK39DFNQ";
+        let of_runs = WORKING_DIRECTORIES.map(|(_, label)| beside_data(&data, false, label, run));
+        let by_hand = format!("{data}.old");
+        for directory in of_runs.iter().chain([&by_hand]) {
+            std::fs::create_dir_all(format!("{directory}/member/snap")).unwrap();
+            std::fs::write(format!("{directory}/member/snap/db"), "data").unwrap();
+        }
+        // A stand-in for `timeout`, because this machine may be busy.
+        let script = format!(
+            "timeout() {{ shift; \"$@\"; }}\n{}",
+            search_script(std::slice::from_ref(&data))
+        );
+        let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
+        let text = String::from_utf8_lossy(&output.stdout);
+        let paths = text.lines().filter_map(|line| Some(line.split_once(' ')?.1));
+        assert_eq!(paths.filter(|it| it.starts_with(&data)).collect::<Vec<_>>(), [by_hand]);
+    }
 }

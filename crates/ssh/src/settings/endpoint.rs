@@ -70,7 +70,7 @@ impl Defaults {
         };
         let user_files = files("userknownhostsfile", self.ssh_files(USER_KNOWN_HOSTS))?;
         let kept = |path: PathBuf| {
-            if path == "/dev/null" { self.own_known_hosts.clone() } else { Some(path) }
+            if *path == *"/dev/null" { self.own_known_hosts.clone() } else { Some(path) }
         };
         Ok(Trust {
             policy,

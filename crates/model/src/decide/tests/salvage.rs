@@ -21,10 +21,17 @@ fn damaged(lab: Lab, name: &str, revision: i64, doubtful: Option<u64>) -> Lab {
     examined(lab, name, Salvage { found: Some(found), ..Salvage::default() })
 }
 
+/// A member as a write-ahead log shows it.
+fn logged(id: u64) -> Member {
+    Member { id, peer_urls: vec![peer(id)], ..Member::default() }
+}
+
 fn examined(lab: Lab, name: &str, salvage: Salvage) -> Lab {
+    let voters = lab.wanted().hosts.len() as u64;
     lab.stopped_at(name, 5).failed(name, &[LogSign::DiskBroken]).etcd(name, |etcd| {
         etcd.database_damaged = true;
-        etcd.salvage = Some(Box::new(Salvage { damage: vec!["torn".to_owned()], ..salvage }));
+        let (damage, members) = (vec!["torn".to_owned()], Some((1..=voters).map(logged).collect()));
+        etcd.salvage = Some(Box::new(Salvage { damage, members, ..salvage }));
     })
 }
 
@@ -47,18 +54,18 @@ fn an_exact_salvage_of_the_only_member_loses_nothing() {
 }
 
 /// The only host of the inventory is a pod whose flags list only itself, and whose database is unreadable.
-fn first_of(logged: Option<&[u64]>) -> Lab {
-    let member = |id: &u64| Member { id: *id, peer_urls: vec![peer(*id)], ..Member::default() };
+fn first_of(voters: Option<u64>) -> Lab {
     damaged(lab(1), "node1", 900, None).stacked().etcd("node1", |etcd| {
         etcd.stored_members = None;
-        etcd.salvage.as_mut().unwrap().members = logged.map(|ids| ids.iter().map(member).collect());
+        etcd.salvage.as_mut().unwrap().members =
+            voters.map(|last| (1..=last).map(logged).collect());
     })
 }
 
 #[test]
 fn members_that_only_the_log_shows_block_a_salvage() {
-    assert_eq!(salvage(&first_of(Some(&[1]))).1, "");
-    let refused = refusal(&first_of(Some(&[1, 2, 3])));
+    assert_eq!(salvage(&first_of(Some(1))).1, "");
+    let refused = refusal(&first_of(Some(3)));
     assert!(["I-02", "I-03"].contains(&&*refused.rule), "{refused:?}");
 }
 
