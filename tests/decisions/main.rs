@@ -195,3 +195,19 @@ fn decided(
         Run::through(session(variables)?, playbooks, selection, RunOptions::default(), screen)?;
     Ok(Ok((decision, run)))
 }
+
+#[test]
+fn skip_confirmation_in_an_inventory_confirms_only_a_removal() {
+    let inventory = tempfile::NamedTempFile::new().unwrap();
+    let hosts = "[etcd]\nnode1\nnode2\n[all:vars]\nskip_confirmation=true\n";
+    std::fs::write(&inventory, hosts).unwrap();
+    let skips = |playbook, variable| {
+        let words = ["plan", "-i", inventory.path().to_str().unwrap(), "-e", variable];
+        let target = Arguments::parse_from(words).target;
+        let session = Session::load(Opening::of(&target).unwrap(), &target, Vec::new()).unwrap();
+        session.skips_confirmation(&session.wanted(playbook, None).unwrap()).unwrap()
+    };
+    assert!(skips("remove-node", "node=node2"));
+    assert!(!skips("recover-control-plane", "unrelated=true"));
+    assert!(skips("recover-control-plane", "skip_confirmation=true"));
+}

@@ -116,9 +116,12 @@ impl Session {
         Ok(backup::opened(Path::new(&directory))?)
     }
 
-    /// Whether Kubespray's `skip_confirmation` is set, which is equivalent to `--yes`.
+    /// Whether Kubespray's `skip_confirmation` is set, which is equivalent to `--yes`. An inventory has it for
+    /// Kubespray's removals, so there it confirms nothing else.
     pub fn skips_confirmation(&self, wanted: &WantedCluster) -> Result<bool, Problem> {
-        let Some(first) = wanted.hosts.first() else { return Ok(false) };
+        let applies = matches!(wanted.goal, Goal::Remove(_))
+            || self.inventory.extra_vars().contains_key("skip_confirmation");
+        let Some(first) = wanted.hosts.first().filter(|_| applies) else { return Ok(false) };
         let given = self.lookup(&first.host, "skip_confirmation")?;
         wanted::truth("skip_confirmation", given.as_ref())
     }

@@ -215,7 +215,7 @@
     - name: skip_confirmation
       value: BOOLEAN
       default: "false"
-      about: Kubespray's name for `--yes`.
+      about: Kubespray's name for `--yes`. In an inventory, it confirms only the removal of a node.
 
 - title: New nodes
   inventory: true
