@@ -21,6 +21,7 @@ mod etcd_view;
 pub mod goal;
 pub mod groups;
 pub mod guard;
+pub mod judge;
 pub mod kube;
 pub mod kube_view;
 pub mod layout;

@@ -2,6 +2,7 @@
 
 use super::past::MUTATORS;
 use crate::scrubber::redact_quote;
+use indexmap::IndexMap;
 use rrecover_formats::kube_object::versions;
 use rrecover_model::kube::last_ran::{Mirror, Objects};
 use rrecover_model::kube::status::KubeHost;
@@ -12,6 +13,14 @@ use std::time::Duration;
 
 /// The timeout of one request, including the start of kubectl on a busy host.
 const DEADLINE: Duration = Duration::from_secs(30);
+/// The API path of the nodes' Leases.
+const NODE_LEASES: &str = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
+
+/// Returns when a Lease was last renewed, in seconds since 1970.
+fn renewed(lease: &Value) -> Option<i64> {
+    lease["spec"]["renewTime"].as_str()?.parse().ok().map(jiff::Timestamp::as_second)
+}
+
 /// The audience of the probe's token. No server accepts it as a credential.
 const AUDIENCE: &str = "rrecover-verification";
 
@@ -90,12 +99,19 @@ impl ApiServer {
 
     /// Returns when a node's kubelet last renewed its Lease, in seconds since 1970; 0 without an answer.
     pub async fn heartbeat(&self, node: &str) -> i64 {
-        let path = format!("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/{node}");
-        let lease = self.get(&path).await.unwrap_or_default();
-        lease["spec"]["renewTime"]
-            .as_str()
-            .and_then(|it| it.parse().ok())
-            .map_or(0, jiff::Timestamp::as_second)
+        let lease = self.get(&format!("{NODE_LEASES}/{node}")).await.unwrap_or_default();
+        renewed(&lease).unwrap_or_default()
+    }
+
+    /// Returns the same for all nodes that have a Lease.
+    ///
+    /// # Errors
+    /// kubectl's error, or that the answer is no list.
+    pub async fn node_leases(&self) -> Result<IndexMap<String, i64>, String> {
+        let list = self.get(NODE_LEASES).await?;
+        let leases = list["items"].as_array().ok_or("the answer is not a list of Leases")?;
+        let named = |it: &Value| Some((it["metadata"]["name"].as_str()?.to_owned(), renewed(it)?));
+        Ok(leases.iter().filter_map(named).collect())
     }
 
     /// Reads one Secret, which stays on the host.

@@ -116,7 +116,8 @@ async fn from_database(pool: &Pool, status: &ClusterStatus, most_bytes: u64) -> 
         .ok()
 }
 
-async fn api_servers(pool: &Pool, status: &ClusterStatus) -> Vec<ApiServer> {
+/// Returns the API servers that are ready.
+pub(super) async fn api_servers(pool: &Pool, status: &ClusterStatus) -> Vec<ApiServer> {
     let servers = status.hosts.iter().map(async |(name, host)| {
         let kube = host.kube().filter(|kube| kube.api.is_some())?;
         ApiServer::new(pool.connect(name).await.ok()?, pool.run_as(name), kube)

@@ -23,6 +23,7 @@ mod last_run;
 mod live;
 mod load;
 mod magic_variables;
+mod node_leases;
 mod observe;
 pub mod opening;
 mod operator;

@@ -11,6 +11,7 @@ use rrecover_base::error::{Failure, Kind};
 use rrecover_model::decision::{
     Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
 };
+use rrecover_model::judge::NodeLeases;
 use rrecover_model::kube_view::baseline;
 use rrecover_model::outcome::outcome;
 use rrecover_model::status::ClusterStatus;
@@ -226,6 +227,14 @@ impl Environment for Live<'_> {
             self.notice(&format!("not checked: {reason}"));
         }
         failures
+    }
+
+    async fn node_leases(
+        &self,
+        status: &ClusterStatus,
+        holds: impl Fn(&NodeLeases) -> bool,
+    ) -> Option<NodeLeases> {
+        super::node_leases::list_until(self.pool, status, holds).await
     }
 
     fn verified(

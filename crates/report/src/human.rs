@@ -176,15 +176,19 @@ impl Human {
         let style = self.terminal.style();
         let (next, findings): (Vec<_>, Vec<_>) =
             findings.iter().partition(|finding| finding.starts_with("next: "));
+        let mut findings = findings.into_iter();
         self.say("");
         self.say(&match (holds, next.is_empty()) {
             (true, true) => style.good("VERIFIED: the cluster matches the plan"),
             (true, false) => {
                 style.notable("VERIFIED: the cluster matches the plan, but something is left to do")
             }
-            (false, _) => style.bad("NOT VERIFIED: the cluster does not match the plan"),
+            (false, _) => {
+                let first = findings.next().map_or("the cluster does not match the plan", |it| it);
+                style.bad(&format!("NOT VERIFIED: {}", harmless(first)))
+            }
         });
-        for line in findings.into_iter().chain(more).chain(next) {
+        for line in findings.chain(more).chain(next) {
             self.say(&format!("  {}", harmless(line)));
         }
     }

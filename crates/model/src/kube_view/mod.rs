@@ -212,6 +212,11 @@ impl<'a> KubeView<'a> {
         self.named.get(name).copied()
     }
 
+    /// Returns the names of all nodes, also those outside the inventory.
+    pub(super) fn node_names(&self) -> impl Iterator<Item = &'a str> {
+        self.nodes.unwrap_or_default().iter().map(|node| node.name.as_str())
+    }
+
     pub(super) fn is_ready(&self, name: &str) -> bool {
         self.node(name).is_some_and(|node| node.ready == "True")
     }

@@ -136,14 +136,14 @@ impl Cluster {
         self
     }
 
-    fn off(mut self, name: &str) -> Self {
+    pub(crate) fn off(mut self, name: &str) -> Self {
         let reach = Reach::Unreachable { reason: "timed out".to_owned() };
         self.status.hosts[name] = HostStatus::unseen(reach);
         self
     }
 
     /// Every API server that answers says that this node is not ready.
-    fn not_ready(mut self, name: &str) -> Self {
+    pub(crate) fn not_ready(mut self, name: &str) -> Self {
         for host in self.status.hosts.values_mut() {
             let Some(Ok(kube)) = &mut host.kube else { continue };
             let Some(Ok(api)) = &mut kube.api else { continue };

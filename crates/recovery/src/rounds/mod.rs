@@ -4,21 +4,21 @@
 //! round, because the hosts hold all state between runs (`docs/decisions/0003-rounds.md`). All interaction with hosts
 //! and the operator goes through [`Environment`], so that tests can run this loop on a simulated cluster.
 
+mod verification;
+
 use super::consent::{ended, needs_a_yes, refused, same_way};
 use super::guarded::{Guarded, guarded};
-use super::observe::hashes_postponed;
 use super::run::RunOptions;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::chain::{Before, Transaction, is_settling, is_stuck};
+use rrecover_model::chain::{Before, Transaction, is_settling};
 use rrecover_model::decide::{CONTROLLERS, decide, run_of_restore};
 use rrecover_model::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
 };
 use rrecover_model::goal::Goal;
 use rrecover_model::guard::Guard;
-use rrecover_model::served::other_than_etcd;
+use rrecover_model::judge::{Judge, NodeLeases};
 use rrecover_model::status::{ClusterStatus, EtcdHost, RunState};
-use rrecover_model::verify;
 
 /// The maximum number of rounds. The worst case is: start members, start members with older data, recover, retry, and
 /// add the hosts that are left.
@@ -77,6 +77,14 @@ pub(super) trait Environment {
     async fn try_api_servers(&self, _status: &ClusterStatus) -> Vec<String> {
         Vec::new()
     }
+    /// Lists the nodes' Leases until `holds` is true for them, or the time to settle has passed; `None` if they cannot be read.
+    async fn node_leases(
+        &self,
+        _status: &ClusterStatus,
+        _holds: impl Fn(&NodeLeases) -> bool,
+    ) -> Option<NodeLeases> {
+        None
+    }
     /// Reports the result of verifying the cluster to the operator and the journal.
     fn verified(
         &mut self,
@@ -104,6 +112,9 @@ pub(super) struct Rounds<'e, E> {
     wanted: WantedCluster,
     status: ClusterStatus,
     before: Before,
+    judge: Judge,
+    /// The nodes' Leases right after the last change, if they could be read then.
+    leases_at_change: Option<NodeLeases>,
     /// Whether a round has restored etcd.
     has_restored: bool,
     /// Checks decisions for data loss. `None` only in tests that simulate a recovery without this check.
@@ -118,8 +129,18 @@ impl<'e, E: Environment> Rounds<'e, E> {
         status: ClusterStatus,
     ) -> Self {
         let before = Before::new(&wanted, &status);
-        let guard = Some(Guard::default());
-        Self { environment, options, wanted, status, before, has_restored: false, guard }
+        let (judge, guard) = (Judge::new(&wanted, &status), Some(Guard::default()));
+        Self {
+            environment,
+            options,
+            wanted,
+            status,
+            before,
+            judge,
+            leases_at_change: None,
+            has_restored: false,
+            guard,
+        }
     }
 
     /// Runs rounds until the cluster reaches the planned state or the run has to stop. Returns the exit code.
@@ -213,7 +234,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     async fn act(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
         self.before.planned(decision, &self.status);
         self.has_restored |= decision.action == Action::Restore;
-        match self.environment.act(decision).await? {
+        match self.change(decision).await? {
             Acted::Failed(_) if decision.is_at_once() && self.was_taken_back().await? => {
                 return Ok(None);
             }
@@ -250,6 +271,23 @@ impl<'e, E: Environment> Rounds<'e, E> {
         Ok(if self.goes_on(decision) { None } else { Some(self.verify(decision).await) })
     }
 
+    /// Carries out a decision, and lists the nodes' Leases before the first change and after each.
+    async fn change(&mut self, decision: &Decision) -> Result<Acted, Failure> {
+        if !self.environment.has_acted()
+            && !self.options.check
+            && self.judge.watches_nodes()
+            && let Some(leases) = self.environment.node_leases(&self.status, |_| true).await
+        {
+            self.judge.note_leases(&leases);
+        }
+        let acted = self.environment.act(decision).await?;
+        self.leases_at_change = None;
+        if acted == Acted::Done && self.judge.expects_leases() {
+            self.leases_at_change = self.environment.node_leases(&self.status, |_| true).await;
+        }
+        Ok(acted)
+    }
+
     /// Waits until a round's repairs have taken effect, and rolls back those that did harm or cured nothing.
     ///
     /// # Errors
@@ -257,7 +295,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     async fn check_repairs(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
         let transaction = Transaction::new(&self.wanted, &self.status, &decision.repairs);
         self.wanted.repaired.extend(decision.repairs.iter().cloned());
-        let wanted = &self.wanted;
+        let wanted = &self.wanted.clone();
         let is_unharmed = |status: &ClusterStatus| transaction.harm(wanted, status).is_empty();
         let has_settled =
             |status: &ClusterStatus| is_unharmed(status) && !is_settling(wanted, status);
@@ -274,9 +312,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             }
             let rollback = Decision { repairs, confirm: Vec::new(), ..decision.clone() };
             self.before.planned(&rollback, &self.status);
-            if let Acted::Failed(code) | Acted::Stopped(code) =
-                self.environment.act(&rollback).await?
-            {
+            if let Acted::Failed(code) | Acted::Stopped(code) = self.change(&rollback).await? {
                 return Ok(Some(code));
             }
             self.status = self.environment.observe_result(wanted, is_unharmed).await?;
@@ -357,87 +393,6 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         Ok(is_newer)
     }
-
-    /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary. Returns
-    /// `None` if a fault has shown meanwhile that another round can repair.
-    async fn end_as_it_is(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
-        let verification = self.verification(decision);
-        let may_settle = !verification.holds && !is_stuck(&self.wanted, &self.status);
-        if may_settle {
-            let findings = verification.findings.join("; ");
-            self.environment
-                .notice(&format!("{findings}: waiting up to 2 minutes for the cluster to settle"));
-        }
-        if may_settle || hashes_postponed(&self.status) {
-            self.settle(decision).await?;
-            if needs_repair(&self.wanted, &self.status) {
-                return Ok(None);
-            }
-        }
-        // Takes and releases the lock to clear the dead run's lock and last-run mark, so nothing is left to resume.
-        if !self.environment.has_begun()
-            && self.wanted.resumes
-            && let Err(failure) = self.environment.begin(&self.status, decision).await
-        {
-            // Fails, because another run is performing the requested restore and may not have finished.
-            if self.wanted.snapshot.is_some() && self.wanted.backup.is_none() {
-                return Err(failure);
-            }
-            self.environment.notice(&failure.message);
-        }
-        Ok(Some(self.verify(decision).await))
-    }
-
-    async fn settle(&mut self, decision: &Decision) -> Result<(), Failure> {
-        let holds = |status: &ClusterStatus| {
-            let wanted = &self.wanted;
-            (verify(decision, status, wanted).holds
-                && self.before.findings(wanted, status).is_empty())
-                || (decision.action == Action::Nothing && needs_repair(wanted, status))
-        };
-        self.status = self.environment.observe_result(&self.wanted, holds).await?;
-        Ok(())
-    }
-
-    /// Verifies that the cluster is in the planned state, runs what it ran before, and has every write that a probe saw.
-    fn verification(&self, decision: &Decision) -> Verification {
-        let mut verification = verify(decision, &self.status, &self.wanted);
-        let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);
-        verification.findings.extend(self.guard.as_ref().and_then(missing));
-        verification.findings.extend(self.before.findings(&self.wanted, &self.status));
-        verification.holds = verification.findings.is_empty();
-        verification
-    }
-
-    /// Describes the API servers that do not serve the restored etcd. One probe is enough if its revisions are equal.
-    async fn other_datastores(&mut self) -> Vec<String> {
-        if !self.has_restored || other_than_etcd(&self.status, &self.status).is_empty() {
-            return Vec::new();
-        }
-        match self.environment.observe(&self.wanted).await {
-            Ok(later) => other_than_etcd(&self.status, &later),
-            Err(failure) => vec![failure.message],
-        }
-    }
-
-    /// Reports the verification, and returns the exit code.
-    async fn verify(&mut self, decision: &Decision) -> u8 {
-        let mut verification = self.verification(decision);
-        if verification.holds {
-            verification.findings = self.environment.try_api_servers(&self.status).await;
-            verification.findings.extend(self.other_datastores().await);
-            verification.holds = verification.findings.is_empty();
-        }
-        let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };
-        self.environment.verified(&self.wanted, &self.status, decision, verification);
-        code
-    }
-}
-
-/// Whether a repair is due that needs no further consent.
-fn needs_repair(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
-    decide(wanted, status)
-        .is_ok_and(|next| next.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs)))
 }
 
 /// Returns the hosts that a decision adds to etcd or Kubernetes.

@@ -1,0 +1,37 @@
+//! Reads the nodes' Leases, which show that a kubelet works long before its node's status changes.
+
+use super::evidence::api_servers;
+use super::observe::SETTLING;
+use rrecover_model::judge::NodeLeases;
+use rrecover_model::status::ClusterStatus;
+use rrecover_ssh::Pool;
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+
+/// The pause between two listings.
+const PAUSE: Duration = Duration::from_millis(500);
+
+/// Lists the Leases until `holds` is true for them, or the time for the cluster to settle has passed. Returns the last
+/// listing; `None` if none of the API servers that are ready in `status` has given one.
+pub(super) async fn list_until(
+    pool: &Pool,
+    status: &ClusterStatus,
+    holds: impl Fn(&NodeLeases) -> bool,
+) -> Option<NodeLeases> {
+    let end = Instant::now() + Duration::from_secs(SETTLING.into());
+    let (servers, mut last) = (api_servers(pool, status).await, None);
+    loop {
+        for server in &servers {
+            let offset = status.hosts.get(server.host()).and_then(|it| it.clock_offset_ms);
+            let at = jiff::Timestamp::now().as_second() + offset.unwrap_or_default() / 1000;
+            if let Ok(renewed) = server.node_leases().await {
+                last = Some(NodeLeases { at, renewed });
+                break;
+            }
+        }
+        if last.as_ref().is_none_or(&holds) || Instant::now() >= end {
+            return last;
+        }
+        sleep(PAUSE).await;
+    }
+}

@@ -1,0 +1,123 @@
+//! Ends a run: waits for the cluster to settle, and checks it against the decision and with the judge.
+
+use super::{Environment, Rounds};
+use crate::observe::hashes_postponed;
+use rrecover_base::error::{Failure, Kind};
+use rrecover_model::chain::is_stuck;
+use rrecover_model::decide::decide;
+use rrecover_model::decision::{Action, Decision, Verification, WantedCluster};
+use rrecover_model::guard::Guard;
+use rrecover_model::judge::{NodeLeases, left_out};
+use rrecover_model::served::other_than_etcd;
+use rrecover_model::status::ClusterStatus;
+use rrecover_model::verify;
+
+impl<E: Environment> Rounds<'_, E> {
+    /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary. Returns
+    /// `None` if a fault has shown meanwhile that another round can repair.
+    pub(super) async fn end_as_it_is(
+        &mut self,
+        decision: &Decision,
+    ) -> Result<Option<u8>, Failure> {
+        let verification = self.verification(decision);
+        let may_settle = !verification.holds && !is_stuck(&self.wanted, &self.status);
+        if may_settle {
+            let findings = verification.findings.join("; ");
+            self.environment
+                .notice(&format!("{findings}: waiting up to 2 minutes for the cluster to settle"));
+        }
+        if may_settle || hashes_postponed(&self.status) {
+            self.settle(decision).await?;
+            if needs_repair(&self.wanted, &self.status) {
+                return Ok(None);
+            }
+        }
+        // Takes and releases the lock to clear the dead run's lock and last-run mark, so nothing is left to resume.
+        if !self.environment.has_begun()
+            && self.wanted.resumes
+            && let Err(failure) = self.environment.begin(&self.status, decision).await
+        {
+            // Fails, because another run is performing the requested restore and may not have finished.
+            if self.wanted.snapshot.is_some() && self.wanted.backup.is_none() {
+                return Err(failure);
+            }
+            self.environment.notice(&failure.message);
+        }
+        Ok(Some(self.verify(decision).await))
+    }
+
+    pub(super) async fn settle(&mut self, decision: &Decision) -> Result<(), Failure> {
+        let has_acted = self.environment.has_acted();
+        let holds = |status: &ClusterStatus| {
+            let wanted = &self.wanted;
+            (verify(decision, status, wanted).holds
+                && (!has_acted || self.judge.worse(wanted, status).is_empty())
+                && self.before.findings(wanted, status).is_empty())
+                || (decision.action == Action::Nothing && needs_repair(wanted, status))
+        };
+        self.status = self.environment.observe_result(&self.wanted, holds).await?;
+        Ok(())
+    }
+
+    /// Verifies that the cluster is in the planned state, runs what it ran before, and has every write that a probe saw.
+    pub(super) fn verification(&self, decision: &Decision) -> Verification {
+        let mut verification = verify(decision, &self.status, &self.wanted);
+        let missing = |guard: &Guard| guard.missing_writes(&decision.etcd, &self.status);
+        verification.findings.extend(self.guard.as_ref().and_then(missing));
+        verification.findings.extend(self.before.findings(&self.wanted, &self.status));
+        if self.environment.has_acted() {
+            verification.findings.splice(..0, self.judge.worse(&self.wanted, &self.status));
+        }
+        verification.holds = verification.findings.is_empty();
+        verification
+    }
+
+    /// Describes the API servers that do not serve the restored etcd. One probe is enough if its revisions are equal.
+    async fn other_datastores(&mut self) -> Vec<String> {
+        if !self.has_restored || other_than_etcd(&self.status, &self.status).is_empty() {
+            return Vec::new();
+        }
+        match self.environment.observe(&self.wanted).await {
+            Ok(later) => other_than_etcd(&self.status, &later),
+            Err(failure) => vec![failure.message],
+        }
+    }
+
+    /// Waits until the nodes that worked have renewed their Leases, and describes those that have not.
+    async fn silent_nodes(&mut self) -> Option<String> {
+        self.judge.expects_leases().then_some(())?;
+        let listings = async {
+            let earlier = match self.leases_at_change.take() {
+                Some(leases) => leases,
+                None => self.environment.node_leases(&self.status, |_| true).await?,
+            };
+            let all_renewed = |it: &NodeLeases| self.judge.silent_nodes(&earlier, it).is_none();
+            let later = self.environment.node_leases(&self.status, all_renewed).await?;
+            Some(self.judge.silent_nodes(&earlier, &later))
+        };
+        let unread = "the nodes could not be checked: no API server listed their Leases";
+        listings.await.unwrap_or_else(|| Some(unread.to_owned()))
+    }
+
+    /// Reports the verification, and returns the exit code.
+    pub(super) async fn verify(&mut self, decision: &Decision) -> u8 {
+        let mut verification = self.verification(decision);
+        if verification.holds {
+            verification.findings = self.environment.try_api_servers(&self.status).await;
+            verification.findings.extend(self.other_datastores().await);
+            verification.findings.extend(self.silent_nodes().await);
+            // No wait would add a host that the run has left out.
+            verification.findings.extend(left_out(&self.wanted, &self.status));
+            verification.holds = verification.findings.is_empty();
+        }
+        let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };
+        self.environment.verified(&self.wanted, &self.status, decision, verification);
+        code
+    }
+}
+
+/// Whether a repair is due that needs no further consent.
+fn needs_repair(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
+    decide(wanted, status)
+        .is_ok_and(|next| next.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs)))
+}
