@@ -126,6 +126,11 @@ pub(crate) async fn the_first_of_the_three_is_removed(cluster: &Rehearsal) {
     }
 }
 
+/// Gives the kubelet a proxy that does not answer, for all but addresses.
+const CLOSED_PROXY: &str = r"set -e; mkdir -p /etc/systemd/system/kubelet.service.d
+printf '[Service]\nEnvironment=HTTPS_PROXY=http://127.0.0.1:1 NO_PROXY=0.0.0.0/0\n' >/etc/systemd/system/kubelet.service.d/proxy.conf
+systemctl daemon-reload; systemctl restart kubelet";
+
 /// /etc/hosts stands in for DNS, with a record for each control plane.
 pub(crate) async fn it_gets_a_shared_endpoint(cluster: &Rehearsal) {
     let [first, second] = ["node4", "node5"].map(|host| &cluster.host(host).unwrap().address);
@@ -133,7 +138,17 @@ pub(crate) async fn it_gets_a_shared_endpoint(cluster: &Rehearsal) {
     for host in ["node2", "node4", "node5"] {
         cluster.on(host, &records).await;
     }
-    run(cluster, "play set-endpoint -e rr_endpoint=api.test:6443 --yes").exits(0).says("VERIFIED");
+    let set = "play set-endpoint -e rr_endpoint=api.test:6443 --yes";
+    let unchanged = format!("! grep api.test /etc/kubernetes/kubelet.conf && {AS_KUBELET}");
+    cluster.on("node2", CLOSED_PROXY).await;
+    run(cluster, set).exits(2).says("add api.test to `NO_PROXY`");
+    cluster.on("node2", &unchanged).await;
+    let without_proxy = "rm /etc/systemd/system/kubelet.service.d/proxy.conf && systemctl daemon-reload && systemctl restart kubelet";
+    cluster.on("node2", without_proxy).await;
+    run(cluster, set).exits(0).says("VERIFIED");
+    run(cluster, "undo --yes").exits(0);
+    cluster.on("node2", &unchanged).await;
+    run(cluster, set).exits(0).says("VERIFIED");
     assert_eq!(cluster.on("node4", ENDPOINT).await, "api.test:6443\n");
     let uses_it = format!("grep api.test:6443 /etc/kubernetes/kubelet.conf && {AS_KUBELET}");
     cluster.on("node2", &uses_it).await;

@@ -39,12 +39,38 @@ pub(super) async fn attempt(
     layout: &KubeLayout,
     limits: &ProbeLimits,
 ) -> Option<Zeroizing<String>> {
+    attempt_of(connection, run_as, (layout, limits), clients(layout), "").await
+}
+
+/// Tries the API at `url` with the kubelet's kubeconfig and proxy settings. Returns how that fails; `None` if it works,
+/// or if nothing is known.
+pub async fn try_as_kubelet(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    layout: &KubeLayout,
+    url: &str,
+) -> Option<BrokenEdge> {
+    let kubelet = clients(layout).into_iter().filter(|it| it.name == "kubelet").collect();
+    let output =
+        attempt_of(connection, run_as, (layout, &ProbeLimits::patient()), kubelet, url).await?;
+    let mut facts = NodeFacts::default();
+    read(layout, &output, &mut facts);
+    facts.broken_edges.pop()
+}
+
+/// Runs `edges.sh` for these clients. Unless `server` is empty, it replaces the URL in their kubeconfigs.
+async fn attempt_of(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    (layout, limits): (&KubeLayout, &ProbeLimits),
+    clients: Vec<Client>,
+    server: &str,
+) -> Option<Zeroizing<String>> {
     let mut text = script::prelude(limits) + &layout.script();
-    text += &variables(&[("patience", (limits.host.as_secs() / 4).max(2).to_string())]);
+    let patience = (limits.host.as_secs() / 4).max(2).to_string();
+    text += &variables(&[("patience", patience.as_str()), ("server", server)]);
     text += include_str!("edges.sh");
-    for Client { function, name, file, more } in
-        Some(clients(layout)).filter(|all| !all.is_empty())?
-    {
+    for Client { function, name, file, more } in Some(clients).filter(|all| !all.is_empty())? {
         let words: Vec<_> = [file].iter().chain(&more).map(|it| quote(it)).collect();
         text += &format!("{function} {name} {} &\n", words.join(" "));
     }

@@ -1,7 +1,8 @@
 # shellcheck shell=sh
 # Sends one request as each client would, and writes nothing. Keys stay on the host. Runs after script.sh.
 # Prints a section `edge CLIENT FILE` for each: the URL, the outcome (`ok`, `failed`, `proxy` or `absent`), and the last error.
-: inputs "${patience-}"
+# With `server`, the clients of the API try that URL in place of their own.
+: inputs "${patience-} ${server-}"
 
 # Every component may list services. This list is empty and comes from the cache, so it does not wait for etcd.
 services='/api/v1/namespaces/default/services?resourceVersion=0&labelSelector=rrecover-probe'
@@ -75,7 +76,8 @@ to_api() {
 	esac
 	url=${url%%[[:space:],]*} && url=${url#[\"\']} && url=${url%[\"\'/]}
 	[ -n "$url" ] || { report failed 'no server was found in its kubeconfig' && return; }
-	set -- "$services" --kubeconfig "$file"
+	url=${server:-$url}
+	set -- "$services" --kubeconfig "$file" ${server:+"--server=$server"}
 	error=$(with_curl)
 	case $?:$error in
 	0:*) outcome=ok ;;

@@ -59,6 +59,7 @@ pub use api::ApiServer;
 pub use certificates::{CERTIFICATES, certificate, read_certificates};
 pub use copied::{download, read_copy, save_output};
 pub use discover::discover;
+pub use edges::try_as_kubelet;
 pub use error::AccessError;
 pub use files::describe;
 pub use host::LookError;

@@ -35,7 +35,7 @@ pub enum Stage {
 
 impl BrokenEdge {
     /// Says where the request fails, with the error.
-    pub(crate) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let stage = match self.stage {
             Stage::Name => "the name does not resolve",
             Stage::Proxy => "its proxy fails",

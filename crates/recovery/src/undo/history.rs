@@ -15,7 +15,8 @@ use std::path::{Path, PathBuf};
 pub(super) const UNDO: &str = "undo ";
 
 /// The modules that save a copy of each file before they replace it.
-const KEEP_FILES: [&str; 10] = [
+const KEEP_FILES: [&str; 11] = [
+    "api_clients",
     "api_proxy",
     "certificate_renewal",
     "etcd_config",

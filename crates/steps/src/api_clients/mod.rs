@@ -4,9 +4,13 @@ use super::args::{whole_number, wrong};
 use super::host_script::run_directory;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::kube_layout::kube_script;
+use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_model::kube::edge::Stage;
+use rrecover_model::layout::KubeLayout;
 use rrecover_model::url::host_of;
+use rrecover_probe::try_as_kubelet;
+use std::net::IpAddr;
 
 pub(super) struct ApiClients;
 
@@ -44,23 +48,13 @@ impl Module for ApiClients {
             .iter()
             .filter(|it| **it != server)
             .map(|it| it.replace('[', r"\[").replace('.', r"\."));
-        let name = host_of(&server);
-        let verifies = args.boolean("verify", true)? && !context.check;
-        let script = kube_script(context, args)
-            .await?
+        let layout = kube_layout(context, args).await?;
+        if args.boolean("verify", true)? && !context.check {
+            let limit = whole_number(args, "deadline")?.unwrap_or(DEADLINE);
+            must_answer(context, &layout, &server, limit).await?;
+        }
+        let script = script_of(&layout)
             .set("server", &server)
-            .set("server_name", name)
-            .set(
-                "verify",
-                if !verifies {
-                    ""
-                } else if name.parse::<std::net::IpAddr>().is_ok() {
-                    "ip"
-                } else {
-                    "hostname"
-                },
-            )
-            .set("limit", &whole_number(args, "deadline")?.unwrap_or(DEADLINE).to_string())
             .set("gone", &pattern.collect::<Vec<_>>().join("|"))
             .set("check", if context.check { "yes" } else { "no" })
             .set("directory", &run_directory(context, args)?);
@@ -74,4 +68,34 @@ impl Module for ApiClients {
         };
         Ok(outcome.with("files", files))
     }
+}
+
+/// Waits up to `limit` seconds until `server` answers with the cluster's certificate. Refuses if the kubelet's proxy
+/// does not let it through.
+async fn must_answer(
+    context: &Context,
+    layout: &KubeLayout,
+    server: &str,
+    limit: u64,
+) -> Result<(), ModuleError> {
+    let name = host_of(server);
+    let script = script_of(layout)
+        .set("server", server)
+        .set("server_name", name)
+        .set("verify", if name.parse::<IpAddr>().is_ok() { "ip" } else { "hostname" })
+        .set("limit", &limit.to_string());
+    script.then(include_str!("answers.sh")).run(context, "trying the API", "openssl").await?;
+    let url = format!("https://{server}");
+    let edge = try_as_kubelet(&*context.connection, context.run_as.clone(), layout, &url).await;
+    // Any other failure is one of the kubelet's credentials, whichever server it asks.
+    let Some(edge) = edge.filter(|it| it.stage == Stage::Proxy) else { return Ok(()) };
+    Err(ModuleError::Refused {
+        reason: format!(
+            "the kubelet could not use {server}, so no kubeconfig was changed: {}",
+            edge.describe()
+        ),
+        hint: format!(
+            "add {name} to `NO_PROXY` in the kubelet's environment, restart the kubelet, then run the same command again"
+        ),
+    })
 }

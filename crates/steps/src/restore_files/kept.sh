@@ -46,7 +46,7 @@ add() {
 
 for run in $runs; do
 	from=${directory%/*}/$run
-	for tree in "$from/certificates" "$from/replaced"; do
+	for tree in "$from/certificates" "$from/kubeconfigs" "$from/replaced"; do
 		[ -d "$tree" ] || continue
 		find "$tree" -type f -o -type l | while IFS= read -r kept; do add "$kept" "${kept#"$tree"}"; done
 	done
