@@ -166,7 +166,7 @@
 - import_playbook: kubeadm/members.yml
 
 # 8. Kubernetes is removed from hosts that are online; certificates and settings are kept there, in
-#    /var/lib/rrecover/<run>.
+#    /var/lib/rrecover/<run>, until the removal is verified.
 - name: Reset the hosts
   hosts: "{{ cluster.kube.reset }}"
   gather_facts: false

@@ -186,7 +186,7 @@ async fn nodes_and_members_come_and_go() {
     let removed = openshift.rrecover(&remove, &all, &[]).exits(0);
     removed.says("VERIFIED").says("power off node3");
     assert_eq!(openshift.oc("get nodes -o name").await, "node/node1\nnode/node2\nnode/node4\n");
-    openshift.0.on("node3", "! pgrep -x etcd && ls -d /var/lib/etcd.rrecover-*").await;
+    openshift.0.on("node3", "! pgrep -x etcd && ! ls /var/lib/etcd/member").await;
     let diagnosis = openshift.rrecover(&["diagnose"], &["node1", "node2"], &[]).exits(0);
     diagnosis.says("2 of 2 voters healthy");
 }

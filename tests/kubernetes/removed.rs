@@ -73,7 +73,9 @@ pub(crate) async fn nodes_leave_one_after_the_other_until_one_control_plane_is_l
     }
     assert_eq!(members(cluster, "node2").await.len(), 1);
     cluster.on("node1", "! systemctl is-active etcd && ! test -e /etc/kubernetes").await;
-    cluster.on("node1", "ls -d /var/lib/etcd.rrecover-*").await;
+    cluster
+        .on("node1", "! find /etc /var/lib | grep -E '/(ca.key|ca-key.pem|sa.key|snap/db)$'")
+        .await;
     cluster.on("lb", "[ $(grep -c '^ *server ' /etc/haproxy/haproxy.cfg) = 1 ]").await;
     cluster.forget(&["node1", "node5"]);
     cluster.wait_ready(&["node2"]).await.unwrap();

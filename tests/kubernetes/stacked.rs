@@ -6,9 +6,9 @@ use crate::recovered::{lose_the_etcd_of_two, lose_the_first, planes, reinstall_t
 use crate::rehearsal::Rehearsal;
 use rrecover::lab::Fault;
 
-/// Nothing of a control plane is left on the host but what was set aside.
+/// Nothing of a control plane is left on the host.
 const LEFT: &str = "! pgrep -x etcd && ! systemctl is-active kubelet && ! test -e /etc/kubernetes && \
-                    ls -d /var/lib/etcd.rrecover-*";
+                    ! find /etc /var/lib | grep -E '/(ca.key|sa.key|snap/db)$'";
 
 pub(crate) async fn control_planes_and_their_members_come_back_and_leave_together(
     cluster: &mut Rehearsal,

@@ -11,6 +11,7 @@ mod ca_keys;
 pub mod chain;
 pub mod decide;
 pub mod decision;
+pub mod departure;
 mod detect;
 mod diagnosis;
 mod directory;

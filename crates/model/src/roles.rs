@@ -99,7 +99,8 @@ impl<'a> Roles<'a> {
         etcd.deployment.filter(|how| has_member || is_configured(how))
     }
 
-    fn has_api_server(self, host: &str) -> bool {
+    /// Whether the host has an API server's manifest.
+    pub(crate) fn has_api_server(self, host: &str) -> bool {
         let layout = self.etcd(host).and_then(|it| it.layout.as_ref()?.kubernetes.as_ref());
         layout.is_some_and(|it| it.api_manifest.is_found())
     }

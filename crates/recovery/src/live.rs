@@ -11,6 +11,7 @@ use rrecover_base::error::{Failure, Kind};
 use rrecover_model::decision::{
     Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
 };
+use rrecover_model::departure::Departure;
 use rrecover_model::judge::NodeLeases;
 use rrecover_model::kube_view::baseline;
 use rrecover_model::outcome::outcome;
@@ -235,6 +236,12 @@ impl Environment for Live<'_> {
         holds: impl Fn(&NodeLeases) -> bool,
     ) -> Option<NodeLeases> {
         super::node_leases::list_until(self.pool, status, holds).await
+    }
+
+    async fn erase(&self, departure: &Departure) {
+        for line in super::undo::erase(&self.run.session, self.pool, departure).await {
+            self.notice(&line);
+        }
     }
 
     fn verified(

@@ -86,7 +86,5 @@ async fn a_new_server_joins_and_leaves(lab: &mut Rehearsal) {
 
     lab.rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node2"]).exits(0).says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 1);
-    lab.exec("node2", &format!("{NO_PODS} && ls {ROOT}/server/db/etcd.rrecover-*/member"))
-        .await
-        .unwrap();
+    lab.exec("node2", &format!("{NO_PODS} && ! ls {ROOT}/server/db/etcd*/member")).await.unwrap();
 }

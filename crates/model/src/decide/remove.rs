@@ -309,9 +309,12 @@ impl<'a> Leaving<'_, 'a> {
             let node = draft.kube.as_ref().and_then(|kube| {
                 kube.remove.iter().find(|node| node.host == *host && node.registered)
             });
+            let stays = self.removal.only_etcd && self.view.roles.is_node(host);
+            let departs = self.removal.reset && self.reached(host) && !stays;
             let what: Vec<String> = [
                 node.map(|node| format!("node {}", node.node)),
                 member.map(|member| format!("etcd member {}", member.id)),
+                member.filter(|_| departs).map(|_| "its data and keys".to_owned()),
             ]
             .into_iter()
             .flatten()

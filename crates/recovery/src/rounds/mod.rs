@@ -15,6 +15,7 @@ use rrecover_model::decide::{CONTROLLERS, decide, run_of_restore};
 use rrecover_model::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
 };
+use rrecover_model::departure::Departure;
 use rrecover_model::goal::Goal;
 use rrecover_model::guard::Guard;
 use rrecover_model::judge::{Judge, NodeLeases};
@@ -85,6 +86,8 @@ pub(super) trait Environment {
     ) -> Option<NodeLeases> {
         None
     }
+    /// Deletes the cluster's keys and data from the hosts that have left it.
+    async fn erase(&self, _departure: &Departure) {}
     /// Reports the result of verifying the cluster to the operator and the journal.
     fn verified(
         &mut self,

@@ -6,6 +6,7 @@ use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::is_stuck;
 use rrecover_model::decide::decide;
 use rrecover_model::decision::{Action, Decision, Verification, WantedCluster};
+use rrecover_model::departure::Departure;
 use rrecover_model::guard::Guard;
 use rrecover_model::judge::{NodeLeases, left_out};
 use rrecover_model::served::other_than_etcd;
@@ -109,6 +110,10 @@ impl<E: Environment> Rounds<'_, E> {
             // No wait would add a host that the run has left out.
             verification.findings.extend(left_out(&self.wanted, &self.status));
             verification.holds = verification.findings.is_empty();
+        }
+        // Only a run that was confirmed, or that continues one, deletes anything.
+        if verification.holds && self.environment.has_begun() && !self.options.check {
+            self.environment.erase(&Departure::of(&self.wanted, &self.status)).await;
         }
         let code = if verification.holds { 0 } else { Kind::Unverified.exit_code() };
         self.environment.verified(&self.wanted, &self.status, decision, verification);

@@ -124,7 +124,7 @@ impl Cleaning {
 }
 
 /// Returns the shell commands that remove an item.
-fn removal(item: &Item) -> String {
+pub(super) fn removal(item: &Item) -> String {
     let path = quote(&item.path);
     match item.kind {
         // Gives the directory a temporary name first. Otherwise a recovery could mistake a half-deleted one for data.

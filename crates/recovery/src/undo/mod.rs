@@ -8,6 +8,7 @@
 mod clean;
 mod data;
 mod database;
+mod erase;
 mod files;
 mod history;
 mod kept;
@@ -17,6 +18,7 @@ mod salvage;
 mod tests;
 
 pub use clean::Cleaning;
+pub(crate) use erase::erase;
 pub use history::History;
 
 use super::operator::Operator;
