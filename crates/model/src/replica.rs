@@ -38,8 +38,9 @@ impl<'a> Replica<'a> {
     pub(super) fn revision(self) -> Option<i64> {
         let logged = || self.etcd.exact().map(|it| it.revision);
         let readable = self.etcd.damaged().and_then(|it| Some(it.found.as_ref()?.revision));
-        // The files show no revision if the database is gone.
-        let stored = || self.etcd.data_revision().max(readable.filter(|it| *it > 0));
+        // Damaged files show no revision if the database is gone, or was created anew.
+        let is_known = |revision: &i64| *revision > 0 || self.etcd.damaged().is_none();
+        let stored = || self.etcd.data_revision().max(readable).filter(is_known);
         self.view().map(|view| view.revision).or_else(logged).or_else(stored)
     }
 

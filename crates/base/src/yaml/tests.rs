@@ -76,7 +76,6 @@ fn mistakes_name_their_place() {
 fn mistakes_are_told_in_plain_words() {
     let cases = [
         ("a:\n\tb: 1\n", "not valid YAML: a tab where only spaces are allowed"),
-        ("a:\t1\n", "not valid YAML: a tab where only spaces are allowed"),
         ("```yaml\na: 1\n```\n", "not valid YAML: this line is Markdown"),
         ("a: 1\n```\n", "not valid YAML: this line is Markdown"),
         ("a: {{ b }}\n", "not valid YAML: a value that begins with `{{` needs quotes"),

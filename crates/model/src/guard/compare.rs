@@ -111,7 +111,8 @@ impl<'a> Remaining<'a> {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
 
-    fn is_behind(&self, other: Replica<'_>) -> bool {
+    /// Whether `other` is known to have later writes.
+    pub(super) fn is_behind(&self, other: Replica<'_>) -> bool {
         let by_revision = self.revision.zip(other.revision()).is_some_and(|(own, it)| it > own);
         self.replica.map_or(by_revision, |own| own.is_behind(other))
     }

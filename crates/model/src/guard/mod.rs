@@ -316,7 +316,7 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
         None => Remedy::from(format!("to keep {kept}: {marks}, then `{PLAY}`"))
             .losing(format!("writes that only the data on {list} has")),
     });
-    if best.is_some_and(|one| remaining.kept_of(*one).is_none()) {
+    if best.is_some_and(|one| remaining.kept_of(*one).is_none() && !remaining.is_behind(*one)) {
         ways.reverse();
     }
     Veto {

@@ -65,18 +65,22 @@ pub(super) fn from_commit(
     let tree = Tree::of(store, scan, root);
     let prefix = tree.prefix(store);
     let (buckets, is_intact) = scan.buckets(store, root)?;
-    let Some((end, index)) = anchor(store, log, root, prefix).filter(|_| is_intact) else {
+    let at_put = anchor(store, log, root, prefix);
+    let at_put = at_put
+        .map(|(end, index)| (&prefix[..=end], store.records[prefix[end]].revision.main, index));
+    let start = at_put
+        .or_else(|| Some((prefix, root.compacting, last_compaction(store, log, root, &tree)?)));
+    let Some((records, revision, index)) = start.filter(|_| is_intact) else {
         let what = "pages are lost whose content is older than the write-ahead log";
         let other = "the write-ahead log has none of the database's last writes";
         return Ok(Err(if tree.holes.is_empty() && is_intact { other } else { what }.to_owned()));
     };
-    let table = store.table(prefix[..=end].iter().copied());
+    let table = store.table(records.iter().copied());
     let mut conditions = Conditions::of(store, &buckets, &table);
     for earlier in *log.indexes().start()..=index {
         conditions.apply(&log.entry(store, earlier)?.request);
     }
     conditions.raise(&buckets);
-    let revision = store.records[prefix[end]].revision.main;
     let replay =
         Replay { table, revision, compacted: root.compacting, conditions, changes: Vec::new() };
     let needs = needs(store, scan, &tree);
@@ -117,6 +121,16 @@ fn anchor(store: &Store, log: &Log, root: &Root, records: &[RecordId]) -> Option
         }
     }
     anchor
+}
+
+/// Returns the index of the entry that compacted an intact commit, if nothing was written to that commit since. A replay
+/// can start there, although no record is left to start from.
+fn last_compaction(store: &Store, log: &Log, root: &Root, tree: &Tree) -> Option<u64> {
+    let is_compacted = |id: &RecordId| store.records[*id].revision.main <= root.compacting;
+    (tree.holes.is_empty() && tree.records.iter().all(is_compacted)).then_some(())?;
+    let is_applied =
+        |(index, revision): &&(u64, i64)| *revision == root.compacting && *index <= root.index;
+    log.compactions.iter().rfind(is_applied).map(|(index, _)| *index)
 }
 
 fn finish(store: &mut Store, log: &Log, damaged: &Scan, mut base: Base) -> Attempt {

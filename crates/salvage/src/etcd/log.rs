@@ -19,6 +19,8 @@ pub(super) struct Log {
     pub(super) puts: HashMap<u64, Option<u64>>,
     /// The highest revision that an entry compacts.
     pub(super) compacting: i64,
+    /// The index and the revision of each entry that compacts.
+    pub(super) compactions: Vec<(u64, i64)>,
     /// Why entries may have followed the last one.
     pub(super) lost_end: Option<String>,
 }
@@ -85,7 +87,14 @@ impl Log {
             }
         }
         let lost_end = lost_end.map(str::to_owned);
-        let mut log = Self { entries, segments, puts: HashMap::new(), compacting: 0, lost_end };
+        let mut log = Self {
+            entries,
+            segments,
+            puts: HashMap::new(),
+            compacting: 0,
+            compactions: Vec::new(),
+            lost_end,
+        };
         for index in log.indexes() {
             log.note(store, index)?;
         }
@@ -100,6 +109,7 @@ impl Log {
         };
         let compacting = request.compaction.map_or(0, |it| it.value.min(Revision::END.main));
         self.compacting = self.compacting.max(compacting);
+        self.compactions.extend((compacting > 0).then_some((index, compacting)));
         let writes = request.txn.as_ref().map_or_default(super::request::Txn::writes);
         for write in &writes {
             let Op::Put(put) = write else { continue };

@@ -90,7 +90,7 @@ fn a_stale_member_is_not_restored_over_a_later_log_without_a_database() {
     };
     assert!(without_database(120).is_ok());
     let veto = without_database(320).unwrap_err();
-    assert!(format!("{veto:?}").contains("rr_restore_from=node1"), "{veto:?}");
+    assert!(veto.ways[0].command.ends_with("rr_restore_from=node1"), "{veto:?}");
 }
 
 #[test]

@@ -242,6 +242,14 @@ fn a_whole_log_suffices_unless_it_starts_with_a_restore_which_needs_a_copy() {
         exact_source(&last, &[], Some(&copy.database)).unwrap(),
         "the copy and the write-ahead log"
     );
+
+    // A copy to which nothing was written after its compaction.
+    let put = writer.server.call("kv/put", &json!({"key": encoded("/compacted")}));
+    writer.server.call("kv/deleterange", &json!({"key": encoded("/compacted")}));
+    let revision = put["header"]["revision"].as_str().unwrap().parse::<i64>().unwrap() + 1;
+    writer.server.call("kv/compaction", &json!({"revision": revision, "physical": true}));
+    let (copy, last) = (after(&mut writer, 0), after(&mut writer, 20));
+    assert!(exact_source(&last, &[], Some(&copy.database)).is_some());
 }
 
 #[test]
