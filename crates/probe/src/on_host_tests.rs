@@ -222,3 +222,14 @@ fn a_unit_whose_start_job_waits_is_activating() {
         assert!(host.says("service_state").starts_with(&format!("ActiveState={state}\n")));
     }
 }
+
+#[test]
+fn a_container_that_has_yet_to_start_does_not_hide_the_last_log() {
+    let host = Host::new();
+    host.write("logs/1.log", "panic: the database is damaged\n");
+    let logs = host.place("logs").display().to_string();
+    let script = format!(
+        "touch -d '1 minute ago' {logs}/1.log; touch {logs}/2.log; pod=pod pod_logs='{logs}/*.log'; etcd_log 1"
+    );
+    assert_eq!(host.says(&script), "panic: the database is damaged");
+}

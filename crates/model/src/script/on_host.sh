@@ -273,10 +273,13 @@ docker_image() {
 	fi
 }
 
-# Prints the path of the container's current log. The kubelet's names contain no spaces or newlines.
+# Prints the path of the container's latest log. That of a container which has yet to start is empty, and would hide why
+# the last one exited. The kubelet's names contain no spaces or newlines.
 pod_log() {
 	# shellcheck disable=SC2012,SC2086 # patterns
-	ls -t $pod_logs 2>/dev/null | head -n 1
+	ls -t $pod_logs 2>/dev/null | while read -r attempt; do
+		[ ! -s "$attempt" ] || { printf '%s\n' "$attempt" && break; }
+	done
 }
 
 # etcd_log SECONDS: prints the last lines of etcd's log, with a timeout of SECONDS.
