@@ -43,6 +43,10 @@ async fn monitoring_follows_an_outage_and_the_bundle_has_no_secrets(version: Etc
     assert!((0.0..3600.0).contains(&sample(&metrics, "newest_backup_age_seconds")));
     assert!((1e-6..0.1).contains(&sample(&metrics, "etcd_quota_used_ratio")));
     assert!(sample(&metrics, "certificate_expiry_seconds") > 30.0 * 86_400.0);
+    let closed = ["--store", "/dev/null/store", "--cluster", "lab"];
+    lab.rrecover(&[&["diagnose", "--exit-code"][..], &closed].concat())
+        .exits(10)
+        .says("the backup store cannot be read");
     lab.lose(&["node3"]).await;
     diagnose(&lab, 10, "1 0 2");
     lab.lose(&["node2"]).await;

@@ -232,6 +232,8 @@ async fn openshift_3_has_etcd_in_static_pods() {
         lab.wait_for_quorum(host).await;
     }
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
+    lab.rrecover(&["diagnose", "--exit-code"]).exits(12).says("[not-checked]");
+    lab.rrecover(&["diagnose", "--exit-code", "-e", "rr_acknowledged=not-checked"]).exits(0);
 
     // Two of three lose their data.
     for host in ["node2", "node3"] {

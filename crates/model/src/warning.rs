@@ -16,6 +16,8 @@ impl Warning {
     pub(super) const DIFFERENCES: Self = Self("control-planes-differ");
     pub(super) const DISK: Self = Self("disk-space");
     pub(super) const KUBECONFIG: Self = Self("operator-kubeconfig");
+    /// A part of the cluster that rrecover cannot check on this distribution.
+    pub const NOT_CHECKED: Self = Self("not-checked");
     pub(super) const QUOTA: Self = Self("etcd-quota");
     pub(super) const ROLE: Self = Self("no-role");
     pub(super) const SINGLE_CA_KEY: Self = Self("single-ca-key");
@@ -25,13 +27,14 @@ impl Warning {
     pub(super) const UNLISTED: Self = Self("unlisted-node");
     pub(super) const UNMOUNTED: Self = Self("unmounted-disk");
     pub(super) const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 15] = [
+    const ALL: [Self; 16] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::CLOCK,
         Self::DIFFERENCES,
         Self::DISK,
         Self::KUBECONFIG,
+        Self::NOT_CHECKED,
         Self::QUOTA,
         Self::ROLE,
         Self::SINGLE_CA_KEY,
@@ -44,7 +47,7 @@ impl Warning {
     ];
 
     /// Returns the advice with this code; `None` if the code is among `acknowledged`.
-    pub(super) fn raise(self, acknowledged: &[String], advice: &str) -> Option<String> {
+    pub fn raise(self, acknowledged: &[String], advice: &str) -> Option<String> {
         acknowledged.iter().all(|code| code != self.0).then(|| format!("{advice} {}", self.label()))
     }
 

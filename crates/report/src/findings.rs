@@ -22,6 +22,8 @@ pub struct Findings<'a> {
     pub backups: &'a [Remedy],
     /// Whether the inventory could be read, and all of its hosts probed.
     pub complete: bool,
+    /// Whether the cluster has a part that was not probed, such as its API, and the operator has not accepted that.
+    pub has_unknown_part: bool,
 }
 
 impl Findings<'_> {
@@ -31,11 +33,9 @@ impl Findings<'_> {
 
     /// The severity of the worst part.
     pub fn severity(&self) -> Severity {
-        self.of_cluster().max(if self.backups.is_empty() {
-            Severity::Ok
-        } else {
-            Severity::Warning
-        })
+        let backups = (!self.backups.is_empty()).then_some(Severity::Warning);
+        let unknown = self.has_unknown_part.then_some(Severity::Unknown);
+        backups.into_iter().chain(unknown).fold(self.of_cluster(), Severity::max)
     }
 
     fn of_cluster(&self) -> Severity {
@@ -125,6 +125,7 @@ mod tests {
             conclusion,
             backups: &[],
             complete: true,
+            has_unknown_part: false,
         }
         .text(Style::Plain)
     }

@@ -22,6 +22,7 @@ use rrecover_model::distribution::{Distribution, Topic};
 use rrecover_model::kube::server::Datastore;
 use rrecover_model::kube_view::KubeDiagnosis;
 use rrecover_model::status::ClusterStatus;
+use rrecover_model::warning::Warning;
 use rrecover_monitoring as monitoring;
 use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_options::typed;
@@ -72,6 +73,8 @@ struct Diagnosed {
     backups: Vec<Remedy>,
     /// What could not be read or probed, a sentence each.
     not_checked: Vec<String>,
+    /// Whether that includes a part of the cluster, and the operator has not accepted that.
+    has_unknown_part: bool,
 }
 
 /// Probes every host and says what is broken.
@@ -155,12 +158,14 @@ async fn diagnose(
     let kubernetes = judge(&wanted, &status);
     let conclusion = conclude(&wanted, &status, &diagnosis);
     let mut not_checked = session.not_read();
-    not_checked.extend(not_probed(&wanted, &status, kubernetes.is_some()));
+    let part = not_probed(&wanted, &status, kubernetes.is_some());
+    let unknown = part.as_ref().and_then(|it| Warning::NOT_CHECKED.raise(&wanted.acknowledged, it));
+    let has_unknown_part = unknown.is_some();
+    not_checked.extend(unknown.or(part));
     not_checked.extend(survey.clone().and_then(Result::err));
     // Without quorum, the follower has stopped for a known reason.
-    let judged =
-        survey.iter().flatten().filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd());
-    let backups = judged.flat_map(|survey| warnings(survey, &session.backups)).collect();
+    let judged = survey.as_ref().filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd());
+    let backups = judged.map_or_default(|survey| warnings(survey.as_ref().ok(), &session.backups));
     let diagnosed = Diagnosed {
         diagnosis,
         status,
@@ -170,6 +175,7 @@ async fn diagnose(
         survey,
         backups,
         not_checked,
+        has_unknown_part,
     };
     Ok((session, pool, diagnosed))
 }
@@ -191,13 +197,16 @@ async fn once_started(
     session.observe_until(pool, wanted, SERVER_START, |status| !is_starting(wanted, status)).await
 }
 
-/// The warnings about backups that the settings have not turned off.
-fn warnings(survey: &Survey, settings: &Settings) -> Vec<Remedy> {
+/// The warnings about backups that the settings have not turned off. There is no `survey` of an unreadable store.
+fn warnings(survey: Option<&Survey>, settings: &Settings) -> Vec<Remedy> {
     let wanted = settings.get(WARNINGS);
     let is_wanted =
         |name: &str| wanted.as_ref().is_none_or(|all| all.split(',').any(|one| one.trim() == name));
-    let all = survey.warnings(jiff::Timestamp::now().as_second()).into_iter();
-    all.filter_map(|(name, warning)| is_wanted(name).then_some(warning)).collect()
+    let unreadable = || {
+        vec![("age", Remedy::from("the backup store cannot be read").by("rrecover backup list"))]
+    };
+    let all = survey.map_or_else(unreadable, |it| it.warnings(jiff::Timestamp::now().as_second()));
+    all.into_iter().filter_map(|(name, warning)| is_wanted(name).then_some(warning)).collect()
 }
 
 impl Diagnosed {
@@ -209,6 +218,7 @@ impl Diagnosed {
             conclusion: &self.conclusion,
             backups: &self.backups,
             complete: self.not_checked.is_empty(),
+            has_unknown_part: self.has_unknown_part,
         }
     }
 

@@ -82,6 +82,7 @@ fn judged(shape: &'static str, line: &str) -> Judged {
         conclusion: &conclusion,
         backups: &[],
         complete: true,
+        has_unknown_part: false,
     };
     let (severity, screen) = (findings.severity(), wrapped(&findings.text(Style::Plain), 80));
     Judged { shape, recording, conclusion, severity, screen }
