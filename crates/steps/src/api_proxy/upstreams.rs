@@ -45,7 +45,9 @@ impl Proxy {
     /// Builds a line for `server` with the indentation and options of the line `model`.
     fn line(self, model: &str, server: &Server) -> String {
         let indentation = &model[..model.len() - model.trim_start().len()];
-        let rest: Vec<&str> = model.split_whitespace().collect();
+        // The operator may have turned off the model, which is often the dead server.
+        let is_on = |word: &&str| !["disabled", "down", "down;"].contains(word);
+        let rest: Vec<&str> = model.split_whitespace().filter(is_on).collect();
         match self {
             Self::Nginx => {
                 // Options come before the semicolon, which may directly follow the last one.
@@ -139,6 +141,16 @@ mod tests {
             address: format!("10.0.0.{number}:6443"),
         };
         numbers.iter().map(server).collect()
+    }
+
+    #[test]
+    fn a_new_server_is_not_disabled_like_its_predecessor() {
+        for (proxy, text, off) in
+            [(Proxy::Nginx, NGINX, ".1:6443 down"), (Proxy::HaProxy, HAPROXY, ".1:6443 disabled")]
+        {
+            let new = |text: &str| with_servers(proxy, text, &servers(&[2, 3])).unwrap();
+            assert_eq!(new(&text.replace(".1:6443", off)), new(text));
+        }
     }
 
     #[test]
