@@ -37,6 +37,8 @@
       kube_addresses:
         gone: "{{ cluster.kube.endpoint.former }}"
         successor: "{{ endpoint }}"
+        # The former addresses still work, and the endpoint's name may not resolve in an application's pods.
+        applications: false
       when: inventory_hostname == cluster.kube.coordinator
       timeout: 900
 

@@ -50,9 +50,18 @@ pub(super) fn stale_proxies(
     let follows = |host: &str| proxy_follows(view.status, host, servers);
     unseen_balancers(view, draft);
     let stale = view.wanted.senders().filter(|host| !follows(host)).cloned();
+    within_limit(view, stale, draft)
+}
+
+/// Returns those of the hosts with a proxy that `--limit` includes, and warns of the others.
+pub(super) fn within_limit(
+    view: &EtcdView<'_>,
+    hosts: impl Iterator<Item = String>,
+    draft: &mut DecisionBuilder,
+) -> Vec<String> {
     let limit = view.wanted.limit.as_ref();
     let (told, left): (Vec<String>, Vec<String>) =
-        stale.partition(|host| limit.is_none_or(|limit| limit.contains(host)));
+        hosts.partition(|host| limit.is_none_or(|limit| limit.contains(host)));
     if !left.is_empty() {
         draft.warn(format!(
             "the API proxy on {} is not updated, because `--limit` excludes the host: run again \

@@ -239,6 +239,8 @@ impl<'a> Leaving<'_, 'a> {
                 .remedy("try again: the API server may only be slow"));
         }
         endpoints::unseen_balancers(self.view, draft);
+        let proxies = endpoints::senders(self.view).filter(|host| !self.nodes().contains(host));
+        let proxies = endpoints::within_limit(self.view, proxies.cloned(), draft);
         let members = &draft.etcd.promised;
         let (told, untold): (Vec<&WantedNode>, Vec<&WantedNode>) = planes
             .iter()
@@ -254,10 +256,7 @@ impl<'a> Leaving<'_, 'a> {
             reset: only(self.reset(), kubeadm),
             stop: only(self.reset(), !kubeadm),
             api_servers: planes.iter().filter_map(|node| endpoints::api_server(node)).collect(),
-            proxies: endpoints::senders(self.view)
-                .filter(|host| !self.nodes().contains(host))
-                .cloned()
-                .collect(),
+            proxies,
             control_plane: only(told.iter().map(|node| node.host.clone()).collect(), kubeadm),
             etcd_servers: endpoints::etcd_servers(self.view, told.iter().copied(), members),
             stale_config: endpoints::has_stale_config(self.view, members),

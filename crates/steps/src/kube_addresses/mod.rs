@@ -20,6 +20,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("assigned"),
     Parameter::optional("gone"),
     Parameter::optional("successor"),
+    Parameter::optional("applications"),
     kubectl::KUBECONFIG,
     kubectl::PORT,
     kubectl::BIN_DIR,
@@ -112,7 +113,8 @@ fn wanted(args: &Args) -> Result<(Change, Change), ModuleError> {
     let successor =
         successor.ok_or_else(|| wrong("successor", "is required unless `moved` is given"))?;
     let gone = args.words("gone")?;
-    Ok((Change::gone(&gone, &successor), Change::gone(&gone, &successor)))
+    let of_applications = if args.boolean("applications", true)? { &gone[..] } else { &[] };
+    Ok((Change::gone(of_applications, &successor), Change::gone(&gone, &successor)))
 }
 
 /// Writes a changed object. After a conflict, reads it again and reapplies the change.

@@ -150,6 +150,15 @@ fn an_online_worker_leaves_and_nothing_else_is_touched() {
 }
 
 #[test]
+fn a_proxy_outside_the_limit_is_left_alone() {
+    let mut case = leave(&three(), &["worker1"]);
+    case.wanted.limit = Some(["node1", "node2", "node3", "worker1"].map(String::from).into());
+    let decision = case.decided();
+    assert!(decision.kube.unwrap().proxies.is_empty());
+    assert!(decision.warnings.concat().contains("the API proxy on worker2 is not updated"));
+}
+
+#[test]
 fn a_stacked_member_leaves_and_nobodys_settings_change() {
     let decision = leave(&three().stacked(), &["node1"]).decided();
     let (etcd, kube) = (&decision.etcd, decision.kube.as_ref().unwrap());
