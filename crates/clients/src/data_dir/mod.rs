@@ -2,7 +2,8 @@
 
 use super::{RELABEL, SYNC_DISKS};
 use rrecover_model::status::{WORKING_DIRECTORIES, beside_data};
-use rrecover_playbook::modules::Context;
+use rrecover_playbook::modules::{Context, ModuleError};
+use serde_json::Value;
 
 /// Shell functions that find and stop the etcd that uses `$data_dir`.
 pub const PROCESS: &str = include_str!("process.sh");
@@ -24,9 +25,21 @@ pub fn script() -> String {
 }
 
 /// Whether an interrupted run, which this run resumes, already installed the restored data on this host.
-pub fn is_in_place(context: &Context) -> bool {
-    let in_place = "inventory_hostname in cluster.etcd.restore.in_place";
-    context.templates.condition(in_place).unwrap_or(false)
+pub fn is_in_place(context: &Context) -> Result<bool, ModuleError> {
+    let in_place = "inventory_hostname in cluster.etcd.restore.in_place | default([])";
+    Ok(decided(context, in_place)? == true)
+}
+
+/// Evaluates an expression on the decision in the variable `cluster`; null in a playbook that has none.
+///
+/// # Errors
+/// The expression cannot be evaluated, so that a check which rests on it must not pass.
+pub fn decided(context: &Context, expression: &str) -> Result<Value, ModuleError> {
+    if context.templates.has("cluster") {
+        context.templates.expression(expression)
+    } else {
+        Ok(Value::Null)
+    }
 }
 
 #[cfg(test)]

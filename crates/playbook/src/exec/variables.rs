@@ -168,6 +168,10 @@ impl HostVariables for PlayVariables {
 pub(super) struct TaskTemplates(pub(super) Scope);
 
 impl Templates for TaskTemplates {
+    fn has(&self, name: &str) -> bool {
+        self.0.has(name)
+    }
+
     fn condition(&self, expression: &str) -> Result<bool, ModuleError> {
         self.0.condition(expression).map_err(|error| module_error(&error))
     }

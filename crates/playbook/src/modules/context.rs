@@ -21,6 +21,11 @@ pub trait Peers: Send + Sync {
 /// How a module evaluates what stands unrendered in its arguments (`assert: that`, `debug: var`)
 /// or in a template file, with the variables of its task on its host.
 pub trait Templates: Send + Sync {
+    /// Whether a variable is defined.
+    fn has(&self, _name: &str) -> bool {
+        false
+    }
+
     /// Whether a bare expression holds.
     fn condition(&self, expression: &str) -> Result<bool, ModuleError>;
 

@@ -2,12 +2,14 @@
 //! `cluster`, not from the task's arguments, so the check also applies to playbooks that older releases exported.
 
 use crate::{Args, Context, ModuleError};
+use rrecover_clients::data_dir::decided;
 use rrecover_probe::progress_of;
 
 /// Refuses to move the data if its revision is higher than the plan assumed, which means that etcd regained quorum.
 pub(super) async fn must_not_be_newer(context: &Context, args: &Args) -> Result<(), ModuleError> {
-    let limit = context.templates.expression("cluster.etcd.revision_limits[inventory_hostname]");
-    let Some(limit) = limit.ok().and_then(|limit| limit.as_i64()) else { return Ok(()) };
+    let limit =
+        decided(context, "cluster.etcd.revision_limits[inventory_hostname] | default(none)")?;
+    let Some(limit) = limit.as_i64() else { return Ok(()) };
     let data_dir = args.required_text("data_dir")?;
     let database = format!("{data_dir}/member/snap/db");
     match progress_of(&*context.connection, context.run_as.clone(), &database).await {

@@ -108,7 +108,7 @@ async fn data_script(context: &Context, args: &Args) -> Result<HostScript, Modul
 }
 
 async fn move_aside(context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-    if is_in_place(context) {
+    if is_in_place(context)? {
         return Ok(Outcome::ok("this host has the restored data, which stays in place"));
     }
     decided::must_not_be_newer(context, args).await?;
@@ -262,7 +262,7 @@ impl Restore {
 
     /// Runs a trial restore. It leaves at most a temporary directory, so it reports no change.
     async fn try_out(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
-        if is_in_place(context) {
+        if is_in_place(context)? {
             return Ok(Outcome::ok("the snapshot is already restored on this host"));
         }
         if context.check {

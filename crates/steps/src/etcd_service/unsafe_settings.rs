@@ -3,6 +3,7 @@
 use crate::etcd_config::{Kept, write};
 use crate::host_script::{HostScript, path_or};
 use crate::{Args, Context, ModuleError};
+use rrecover_clients::data_dir::decided;
 use rrecover_model::distribution::kubespray::defaults;
 use rrecover_model::layout::File;
 use rrecover_model::unsafe_settings::{FORCE, Source, without_force, without_new};
@@ -63,7 +64,7 @@ async fn find(
     let text = String::from_utf8(output.stdout).map_err(|_| {
         ModuleError::Failed(format!("a file that may set `{FORCE}` is not UTF-8: check it by hand"))
     })?;
-    let joins = text.starts_with("empty") && context.templates.condition(JOINS).unwrap_or(false);
+    let joins = text.starts_with("empty") && decided(context, JOINS)? == true;
     let safe = |source: Source| {
         let forced = without_force(&source.text);
         let new = without_new(forced.as_ref().unwrap_or(&source.text)).filter(|_| joins);

@@ -117,7 +117,7 @@ impl<'a> Task<'a> {
         // If this host was already restored, the other members need the same snapshot, not a new one.
         let kept = Taken { how: "kept".to_owned(), ..Taken::default() };
         let on_host = etcdctl::on_host(context, self.args).await?;
-        let taken = if is_in_place(context) { kept } else { self.take_there(&on_host).await? };
+        let taken = if is_in_place(context)? { kept } else { self.take_there(&on_host).await? };
         if context.check {
             return Ok(self.promise(&taken.would(), &self.local_copy()));
         }
