@@ -8,7 +8,7 @@ use rrecover_probe::save_output;
 use rrecover_ssh::{Command, Connection, RunAs, files, quote};
 use rrecover_steps::FINGERPRINT;
 use std::fs::File;
-use std::io::{self, Write};
+use std::io::{self, Seek as _, SeekFrom, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,6 +17,10 @@ use std::time::Duration;
 const LISTING: Duration = Duration::from_secs(300);
 /// A copy that was made while the datastore wrote may be inconsistent.
 const ATTEMPTS: usize = 3;
+/// The size in bytes of what a bad sector costs.
+const BLOCK: u64 = 4096;
+/// The most unreadable blocks of one file. A disk may take seconds for each.
+const MOST_BAD_BLOCKS: usize = 1000;
 
 /// Prints the fingerprint, then `BYTES MTIME PATH` for each file. `.broken` is a segment before etcd repaired it.
 /// Raft's snapshots have the members; a large one also has the data of etcd's API v2, and is left out.
@@ -73,9 +77,9 @@ pub(super) struct Copier<'a> {
     pub(super) screen: &'a Screen,
 }
 
-struct Metered<F>(File, F);
+struct Metered<'a, F>(&'a File, F);
 
-impl<F: Fn(u64)> Write for Metered<F> {
+impl<F: Fn(u64)> Write for Metered<'_, F> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.write(bytes).inspect(|written| self.1(*written as u64))
     }
@@ -131,25 +135,69 @@ impl Copier<'_> {
         if output.success() { Ok(output.stdout_text()) } else { Err(files::words(&output)) }
     }
 
-    /// Copies one file. If the disk fails to read it, the sectors that it cannot read become zeros.
+    /// Copies one file. If the disk fails to read it, the blocks that it cannot read become zeros.
     pub(super) async fn copy(&self, path: &str, to: &Path) -> Result<(), String> {
-        let quoted = quote(path);
-        let mut reason = String::new();
-        for script in
-            [format!("cat -- {quoted}"), format!("dd if={quoted} bs=4096 conv=noerror,sync")]
-        {
-            let file = sqlite::create(to)
-                .map_err(|error| format!("cannot write {}: {error}", to.display()))?;
-            let file = Metered(file, self.screen.meter());
-            match save_output(&*self.connection, self.run_as.clone(), script, file).await {
-                Ok(_) => return Ok(()),
-                Err(why) if reason.is_empty() => reason = why,
-                Err(_) => {}
-            }
-            if !reason.contains("Input/output error") {
-                break;
-            }
+        let file = sqlite::create(to)
+            .map_err(|error| format!("cannot write {}: {error}", to.display()))?;
+        let read = async |block| {
+            let script = match block {
+                None => format!("cat -- {}", quote(path)),
+                Some(block) => format!("dd if={} bs={BLOCK} skip={block}", quote(path)),
+            };
+            let file = Metered(&file, self.screen.meter());
+            save_output(&*self.connection, self.run_as.clone(), script, file).await.map(drop)
+        };
+        around_bad_blocks(&file, read).await.map_err(|why| format!("cannot copy {path}: {why}"))
+    }
+}
+
+/// Calls `read`, which writes to `file` all at once, or else block by block from the given one, until it reaches the
+/// end. `dd conv=noerror` would do that, but that of uutils takes a bad block for the end of the file, and succeeds.
+async fn around_bad_blocks(
+    mut file: &File,
+    read: impl AsyncFn(Option<u64>) -> Result<(), String>,
+) -> Result<(), String> {
+    let mut next = None;
+    for _ in 0..=MOST_BAD_BLOCKS {
+        match read(next).await {
+            Err(why) if why.contains("Input/output error") => {}
+            result => return result,
         }
-        Err(format!("cannot copy {path}: {reason}"))
+        let mut skip = || {
+            // `cat` reads many blocks at once, so only `dd` shows which one is bad.
+            let block = file.stream_position()? / BLOCK + u64::from(next.is_some());
+            file.set_len(block * BLOCK)?;
+            file.seek(SeekFrom::End(0)).map(|_| block)
+        };
+        next = Some(skip().map_err(|error| error.to_string())?);
+    }
+    Err(format!(
+        "the disk cannot read more than {MOST_BAD_BLOCKS} of its blocks; copy it with ddrescue"
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Read as _;
+
+    /// The closure is a stand-in for a disk with bad blocks.
+    #[tokio::test]
+    async fn what_follows_a_bad_block_is_copied() {
+        let (mut file, bad) = (tempfile::tempfile().unwrap(), [2, 3, 6]);
+        let block = |byte: u8| vec![byte; usize::try_from(BLOCK).unwrap()];
+        let read = async |first: Option<u64>| {
+            for number in (1..=8).skip(first.unwrap_or(0).try_into().unwrap()) {
+                if bad.contains(&number) || first.is_none() {
+                    return Err("dd: error reading 'db': Input/output error".to_owned());
+                }
+                (&file).write_all(&block(number)).unwrap();
+            }
+            Ok(())
+        };
+        around_bad_blocks(&file, read).await.unwrap();
+        let mut copied = Vec::new();
+        file.rewind().and_then(|()| file.read_to_end(&mut copied)).unwrap();
+        assert!(copied == [1, 0, 0, 4, 5, 0, 7, 8].map(block).concat());
     }
 }

@@ -82,7 +82,9 @@ impl Log {
             let mut copy = Entries::default();
             read(path, &mut copy)?;
             let (last, term) = (copy.last(), copy.term(copy.last()));
-            if copy.damaged > 0 && (copy.lacks_end() || entries.term(last) != term) {
+            // etcd never deletes such a copy, which may be from an earlier crash than any entry that is left.
+            let is_recent = copy.places.is_empty() || last + 1 >= entries.first;
+            if is_recent && copy.damaged > 0 && (copy.lacks_end() || entries.term(last) != term) {
                 lost_end = Some("etcd has cut off a damaged part of the write-ahead log");
             }
         }

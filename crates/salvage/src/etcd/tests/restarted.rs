@@ -8,6 +8,7 @@ use crate::testing::PAGE;
 use rrecover_testing::etcd::programs;
 use rrecover_testing::newest_etcd;
 use serde_json::json;
+use std::fs;
 use std::path::Path;
 use std::process::Command;
 
@@ -89,4 +90,18 @@ fn a_creation_is_not_certain_if_an_outdated_page_may_have_hidden_the_key() {
     assert_eq!(server.keys()["/key"].0, b"wrong");
     drop(server);
     assert!(is_right_or_uncertain(&damaged));
+}
+
+#[test]
+fn a_segment_that_was_repaired_before_the_last_purge_does_not_count() {
+    let (bin, directory) = (programs(newest_etcd()), tempfile::tempdir().unwrap());
+    let mut writer = Writer::start(&bin, &directory.path().join("data"), 5);
+    let (name, mut torn) = after(&mut writer, 100).log;
+    torn[8192..][..512].fill(0);
+    writer.fill_segment();
+    after(&mut writer, 100);
+    let data = directory.path().join("copy");
+    after(&mut writer.purge(&bin), 30).write(&data);
+    fs::write(data.join("member/wal").join(name + ".broken"), torn).unwrap();
+    assert_eq!(salvage(&data, None).unwrap().doubt, None);
 }
