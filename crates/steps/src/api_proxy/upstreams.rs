@@ -145,11 +145,12 @@ mod tests {
 
     #[test]
     fn a_new_server_is_not_disabled_like_its_predecessor() {
-        for (proxy, text, off) in
-            [(Proxy::Nginx, NGINX, ".1:6443 down"), (Proxy::HaProxy, HAPROXY, ".1:6443 disabled")]
-        {
+        for (proxy, text, off) in [
+            (Proxy::Nginx, NGINX, "10.0.0.1:6443 down"),
+            (Proxy::HaProxy, HAPROXY, "10.0.0.1:6443 disabled"),
+        ] {
             let new = |text: &str| with_servers(proxy, text, &servers(&[2, 3])).unwrap();
-            assert_eq!(new(&text.replace(".1:6443", off)), new(text));
+            assert_eq!(new(&text.replace("10.0.0.1:6443", off)), new(text));
         }
     }
 
