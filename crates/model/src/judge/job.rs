@@ -15,8 +15,9 @@ pub fn left_out(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
         !is_given_up(wanted, host)
             && wanted.limit.as_ref().is_none_or(|it| it.iter().any(|it| it == host))
     };
-    let (members, control_planes, workers) = match wanted.goal {
-        Goal::Recover | Goal::Bootstrap | Goal::Replace(_) => (true, true, false),
+    let (members, control_planes, workers) = match &wanted.goal {
+        Goal::Recover | Goal::Bootstrap => (true, true, false),
+        Goal::Replace(removal) => (removal.only_etcd, !removal.only_etcd, false),
         Goal::GrowEtcd => (true, false, false),
         Goal::AddControlPlane => (false, true, false),
         Goal::Scale => (false, false, true),
