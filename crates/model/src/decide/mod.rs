@@ -154,6 +154,16 @@ pub fn refused_unattended(
     Some((refusal.reason, refusal.way_out))
 }
 
+/// Returns the unreachable hosts that the operator confirms to be off by answering the question about this decision.
+pub fn confirmed_off(
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+    decision: &Decision,
+) -> Vec<String> {
+    let view = EtcdView::new(wanted, status);
+    refuse::silent(&view, &decision.etcd.dead).iter().map(|node| node.label()).collect()
+}
+
 /// Plans the changes for the run's goal, and checks the safety rules before and after planning.
 fn guarded(view: &EtcdView<'_>) -> Outcome {
     held::restrict(view, unrestricted(view))

@@ -11,7 +11,7 @@ use super::guarded::{Guarded, guarded};
 use super::run::RunOptions;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::{Before, Transaction, is_settling};
-use rrecover_model::decide::{CONTROLLERS, decide, run_of_restore};
+use rrecover_model::decide::{CONTROLLERS, confirmed_off, decide, run_of_restore};
 use rrecover_model::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
 };
@@ -116,6 +116,8 @@ pub(super) struct Rounds<'e, E> {
     status: ClusterStatus,
     before: Before,
     judge: Judge,
+    /// The hosts that the operator has confirmed to be off at a question.
+    confirmed_off: Vec<String>,
     /// The nodes' Leases right after the last change, if they could be read then.
     leases_at_change: Option<NodeLeases>,
     /// Whether a round has restored etcd.
@@ -140,6 +142,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
             status,
             before,
             judge,
+            confirmed_off: Vec::new(),
             leases_at_change: None,
             has_restored: false,
             guard,
@@ -177,6 +180,9 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         let asked = needs_a_yes(&plan.decision)
             && self.environment.agree(&self.wanted, &self.status, &plan.decision).await?;
+        if asked {
+            self.confirmed_off.extend(confirmed_off(&self.wanted, &self.status, &plan.decision));
+        }
         // `--yes` confirms only the first plan, including the data loss that the plan predicts for later rounds.
         if let Some(guard) = self.guard.as_mut().filter(|_| asked || !begun) {
             guard.agree(plan.losses.iter().chain(&plan.may_follow).cloned());

@@ -107,8 +107,10 @@ impl<E: Environment> Rounds<'_, E> {
             verification.findings = self.environment.try_api_servers(&self.status).await;
             verification.findings.extend(self.other_datastores().await);
             verification.findings.extend(self.silent_nodes().await);
+            let mut wanted = self.wanted.clone();
+            wanted.fenced.extend(self.confirmed_off.iter().cloned());
             // No wait would add a host that the run has left out.
-            verification.findings.extend(left_out(&self.wanted, &self.status));
+            verification.findings.extend(left_out(&wanted, &self.status));
             verification.holds = verification.findings.is_empty();
         }
         // Only a run that was confirmed, or that continues one, deletes anything.

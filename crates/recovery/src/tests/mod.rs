@@ -57,6 +57,15 @@ async fn a_lost_member_is_removed_after_a_yes() {
 }
 
 #[tokio::test]
+async fn a_host_may_stay_out_only_if_the_operator_has_named_it() {
+    let confirmed = recover(Cluster::new().off(3)).says(&[YES]).run().await;
+    assert_eq!((confirmed.code(), confirmed.done()), (0, vec!["remove 3 on node2".to_owned()]));
+    let unnamed = recover(confirmed.cluster).run().await;
+    assert_eq!(unnamed.code(), 6);
+    assert!(unnamed.operator.heard("node3 is in the group `etcd`, but is not a voting member"));
+}
+
+#[tokio::test]
 async fn a_no_changes_nothing() {
     let ran = one_lost().says(&[NO]).run().await;
     assert_eq!(ran.code(), 3);
