@@ -101,6 +101,8 @@ impl Access {
             ObjectStoreScheme::GoogleCloudStorage => {
                 let new =
                     GoogleCloudStorageBuilder::new().with_client_options(client).with_retry(retry);
+                // A bulk deletion is a request of the JSON API, which compatible servers and proxies may lack.
+                let new = new.with_disable_bulk_delete(true);
                 let set = self.set(new, "GOOGLE_", |new, key, value| new.with_config(key, value));
                 set.with_url(url).build().map(|storage| Arc::new(storage) as _)
             }
