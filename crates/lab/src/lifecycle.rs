@@ -206,6 +206,10 @@ async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabErr
         Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(lab).await?,
         Some(_) if spec.runs_rke() => rke1::up(lab).await?,
         Some(kubernetes) => kube::boot(lab, kubernetes).await?,
+        // These stand-ins have no API server, and an etcd without this key is refused as empty.
+        None if matches!(spec.layout, Layout::Openshift4 | Layout::Microshift) => {
+            lab.etcdctl("node1", "put /kubernetes.io/namespaces/kube-system stand-in").await?;
+        }
         None => {}
     }
     match &artefacts.addons {
