@@ -138,21 +138,7 @@ async fn diagnose(
     wanted.adopt_schemes(&status);
     session.adopt_layouts(&mut wanted, &status);
     if args.identity.is_some() {
-        let files = async {
-            let source = keys.repair_source(&session.sources, screen).await?;
-            source.files(status.lacks_programs()).await.map(|(files, _)| (files, source))
-        };
-        match files.await {
-            Ok((files, source)) => {
-                wanted.saved_keys.clone_from(&files.ca_keys);
-                wanted.saved_files = Some(files);
-                session.salvage_with(source, &pool, &wanted, &mut status).await;
-                session.add_evidence(&pool, &wanted, &mut status, 0).await;
-            }
-            // Every command that the diagnosis prints would have this key, and fail.
-            Err(failure) if is_wrong_key(&failure) => return Err(failure),
-            Err(failure) => session.go_on_without(Problem::new(failure.message))?,
-        }
+        add_backup(&mut session, &pool, &keys, (&mut wanted, &mut status), screen).await?;
     }
     let diagnosis = assess(&wanted, &status);
     let kubernetes = judge(&wanted, &status);
@@ -178,6 +164,32 @@ async fn diagnose(
         has_unknown_part,
     };
     Ok((session, pool, diagnosed))
+}
+
+/// Opens the newest backup, and adds its files and what can be salvaged with it to a probe.
+async fn add_backup(
+    session: &mut Session,
+    pool: &Pool,
+    keys: &KeyArgs,
+    (wanted, status): (&mut WantedCluster, &mut ClusterStatus),
+    screen: &Screen,
+) -> Result<(), Failure> {
+    let files = async {
+        let source = keys.repair_source(&session.sources, screen).await?;
+        source.files(status.lacks_programs()).await.map(|(files, _)| (files, source))
+    };
+    match files.await {
+        Ok((files, source)) => {
+            wanted.saved_keys.clone_from(&files.ca_keys);
+            wanted.saved_files = Some(files);
+            session.salvage_with(source, pool, wanted, status).await;
+            session.add_evidence(pool, wanted, status, 0).await;
+        }
+        // Every command that the diagnosis prints would have this key, and fail.
+        Err(failure) if is_wrong_key(&failure) => return Err(failure),
+        Err(failure) => session.go_on_without(Problem::new(failure.message))?,
+    }
+    Ok(())
 }
 
 /// Probes the cluster, and waits for a server that is still starting: its missing node is no fault yet.
