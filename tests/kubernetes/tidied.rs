@@ -30,6 +30,10 @@ pub(crate) async fn what_a_restored_snapshot_does_not_know_is_found_and_cleared(
     let [before, stray] = [processes(cluster, "before").await, processes(cluster, "stray").await];
     // One that works ends what is gone by itself.
     cluster.on("node2", "pkill -STOP -x kubelet").await;
+    // Otherwise the restore would be blamed for that.
+    cluster
+        .on("node1", "kubectl wait --for=condition=Ready=Unknown node/node2 --timeout=110s")
+        .await;
     cluster.rrecover(&["play", "restore-cluster-state", "--yes", "-e", &backup]).exits(0);
     cluster.on("node1", "! kubectl get pod stray").await;
     cluster.on("node2", &stray).await;
