@@ -282,12 +282,13 @@ impl<'e, E: Environment> Rounds<'e, E> {
 
     /// Carries out a decision, and lists the nodes' Leases before the first change and after each.
     async fn change(&mut self, decision: &Decision) -> Result<Acted, Failure> {
-        if !self.environment.has_acted()
-            && !self.options.check
-            && self.judge.watches_nodes()
-            && let Some(leases) = self.environment.node_leases(&self.status, |_| true).await
-        {
-            self.judge.note_leases(&leases);
+        if !self.environment.has_acted() && !self.options.check && self.judge.watches_nodes() {
+            match self.environment.node_leases(&self.status, |_| true).await {
+                Some(leases) => self.judge.note_leases(&leases),
+                None => self.environment.notice(
+                    "not checked: the nodes' Leases, which no API server listed; only the nodes' status is verified",
+                ),
+            }
         }
         let acted = self.environment.act(decision).await?;
         self.leases_at_change = None;
