@@ -1,22 +1,11 @@
 # Points everything that uses an API server that is gone, or is about to go, at one that stays.
 
 # Workers come first: if one cannot reach the successor, nothing else has changed yet.
-- name: Update the workers' kubeconfigs
-  hosts: "{{ [] if cluster.kube.endpoint.former else cluster.kube.endpoint.clients }}"
-  gather_facts: false
-  become: true
-  any_errors_fatal: true
+- import_playbook: kubeconfigs.yml
   vars:
     rr_phase: Update the clients of the API
-  tasks:
-    - name: Point the kubelet at an API server that stays
-      api_clients:
-        gone: "{{ cluster.kube.gone | difference(cluster.kube.api_servers | map(attribute='address') | list) }}"
-        server: "{{ cluster.kube.endpoint.successor }}"
-      timeout: 300
-      # This stops a removal. In a recovery, the old API server is gone already.
-      ignore_errors: "{{ cluster.kube.remove | length == 0 }}"
-      ignore_unreachable: "{{ cluster.kube.remove | length == 0 }}"
+    rr_clients: "{{ [] if cluster.kube.endpoint.former else cluster.kube.endpoint.clients }}"
+    rr_gone: "{{ cluster.kube.gone | difference(cluster.kube.api_servers | map(attribute='address') | list) }}"
 
 - name: Update the clients of API servers that are gone
   hosts: "{{ cluster.kube.control_plane if cluster.kube.gone else [] }}"

@@ -2,7 +2,7 @@
 # that is about to be removed.
 - name: Update the API proxies
   hosts: "{{ cluster.kube.proxies }}"
-  serial: "10%"
+  serial: [1, 10%]
   gather_facts: false
   become: true
   tasks:

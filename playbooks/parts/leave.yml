@@ -129,6 +129,16 @@
       when: cluster.etcd.embedded is not none
       vars: {rr_detail: true}
 
+    # They outlive their server. Once the node is deleted, its pods are started elsewhere.
+    - name: Stop its containers
+      embedded_etcd:
+        state: emptied
+        unit: "{{ cluster.layout[inventory_hostname].unit }}"
+      when: cluster.etcd.embedded is not none
+      timeout: 300
+      destructive: true
+      undo: none; the server starts them when it joins again
+
     - name: Move its data aside
       etcd_restore:
         state: aside

@@ -7,14 +7,13 @@
   vars: &endpoint
     rr_phase: Change the endpoint
     endpoint: "{{ cluster.kube.endpoint.successor }}"
-    own: "{{ cluster.kube.api_servers | selectattr('name', 'equalto', inventory_hostname) | map(attribute='address') | list }}"
   tasks:
     - name: Add its name to the certificate
       api_endpoint:
         state: certified
         name: "{{ endpoint }}"
 
-- name: Point the clients at the endpoint
+- name: Try the endpoint on every node
   hosts: "{{ cluster.kube.endpoint.clients if cluster.kube.endpoint.former else [] }}"
   gather_facts: false
   become: true
@@ -26,12 +25,24 @@
         server: "{{ endpoint }}"
       timeout: 200
 
+- import_playbook: kubeconfigs.yml
+  vars:
+    rr_phase: Change the endpoint
+    rr_clients: "{{ cluster.kube.endpoint.clients if cluster.kube.endpoint.former else [] }}"
+    rr_gone: "{{ cluster.kube.endpoint.former }}"
+
+- name: Give the cluster's configuration the endpoint
+  hosts: "{{ cluster.kube.control_plane if cluster.kube.endpoint.former else [] }}"
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  vars: *endpoint
+  tasks:
     - name: Update kubeadm's configuration and cluster-info
       kubeadm_config:
         control_plane_endpoint: "{{ endpoint }}"
         cluster_info_server: "https://{{ endpoint }}"
         file: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}/kubeadm-config.yaml"
-      when: own | length > 0
 
     - name: Update the objects that name a former address
       kube_addresses:
@@ -41,10 +52,3 @@
         applications: false
       when: inventory_hostname == cluster.kube.coordinator
       timeout: 900
-
-    # What a control plane asks its own API server stays there, and so depends on no other host.
-    - name: Update the kubeconfigs
-      api_clients:
-        server: "{{ endpoint }}"
-        gone: "{{ cluster.kube.endpoint.former | difference(own) }}"
-        verify: false

@@ -382,6 +382,6 @@ async fn a_key_is_found_under_any_prefix_and_without_quorum() {
     cluster.kill(1);
     cluster.kill(2);
     let (access, url) = (cluster.access(0, Way::Tunnel).await, &cluster.nodes[0].client_url);
-    assert_eq!(access.has_key_ending_with(url, "/namespaces/kube-system").await, Ok(true));
-    assert_eq!(access.has_key_ending_with(url, "/namespaces/other").await, Ok(false));
+    assert!(access.value_by_suffix(url, "/namespaces/kube-system").await.unwrap().is_some());
+    assert_eq!(access.value_by_suffix(url, "/namespaces/other").await, Ok(None));
 }

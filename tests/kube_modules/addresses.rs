@@ -54,6 +54,9 @@ async fn objects_of_all_namespaces_follow_and_their_readers_restart() {
     let monitors = "--from-literal=monitors=a=10.0.0.1:6789";
     servers
         .must(&["create", "configmap", "storage", "--namespace=default", kubeconfig, monitors], "");
+    let of_system =
+        json!({"gone": ["10.0.0.1:6443"], "successor": "api:6443", "applications": false});
+    assert!(!servers.done("kube_addresses", of_system).await.changed);
     let done = servers.done("kube_addresses", moved.clone()).await;
     assert!(
         done.msg.ends_with("(in application namespaces): ConfigMap default/storage"),

@@ -77,6 +77,9 @@ pub(crate) async fn the_authority_is_replaced_and_pods_keep_running(cluster: &Re
     let before = cluster.kubectl("node1", CONTAINERS).await.unwrap();
     assert_eq!(before.lines().count(), pods, "{before}");
 
+    cluster.rrecover(&["backup", "init", "old-ca", "--identity", "old-ca.key"]).exits(0);
+    cluster.rrecover(&["backup", "create", "--tags", "control-plane"]).exits(0);
+
     let replace = ["play", "replace-ca", "--yes", "--diff"];
     cluster.rrecover(&replace).exits(0).says("VERIFIED");
     let mut search = std::process::Command::new("grep");
@@ -108,6 +111,8 @@ pub(crate) async fn the_authority_is_replaced_and_pods_keep_running(cluster: &Re
     let kept = after.lines().filter(|line| before.contains(line)).count();
     assert_eq!(kept, pods, "{before}\n{after}");
     cluster.rrecover(&retire).exits(0).says("no changes needed");
+    let restore = ["play", "restore-files", "--yes", "-ebackup=latest", "--identity=old-ca.key"];
+    cluster.rrecover(&restore).exits(3).says("node1: /etc/kubernetes/pki/ca.crt: - public key");
     cluster.rrecover(&["diagnose"]).exits(0);
 }
 

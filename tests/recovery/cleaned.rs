@@ -15,6 +15,13 @@ async fn kept(lab: &Rehearsal) -> String {
     futures_util::future::join_all(lists).await.concat()
 }
 
+/// The snapshots in the operator's state directory.
+fn snapshots_here(lab: &Rehearsal) -> String {
+    let found =
+        std::process::Command::new("find").arg(lab.state()).args(["-name", "*.db"]).output();
+    String::from_utf8(found.unwrap().stdout).unwrap()
+}
+
 async fn it_waits_for_a_healthy_cluster_and_recoveries_still_know_which_data_is_newer() {
     const CLEAN: [&str; 3] = ["runs", "clean", "--yes"];
     let lab = Rehearsal::with("cleaned", Spec::new("")).await;
@@ -37,7 +44,11 @@ async fn it_waits_for_a_healthy_cluster_and_recoveries_still_know_which_data_is_
     lab.rrecover(&["runs", "clean"]).exits(3).says("needs confirmation");
     assert_eq!(kept(&lab).await, before);
 
-    lab.rrecover(&CLEAN).exits(0).says("removed");
+    let (opened, here) = (lab.state().join("rrecover/opened/0123"), || snapshots_here(&lab));
+    std::fs::create_dir_all(&opened).unwrap();
+    assert_ne!(here(), "");
+    lab.rrecover(&CLEAN).exits(0).says("this machine").says("removed");
+    assert_eq!((here(), opened.exists()), (String::new(), false));
     let marks: Vec<&str> = before.lines().filter(|path| path.contains("/restored/")).collect();
     assert!(!marks.is_empty());
     assert_eq!(kept(&lab).await.lines().collect::<Vec<_>>(), marks);
@@ -51,9 +62,6 @@ async fn it_waits_for_a_healthy_cluster_and_recoveries_still_know_which_data_is_
                 cp /root/etcd.env /etc/ && systemctl --no-block start etcd";
     lab.exec("node3", back).await.unwrap();
     lab.recover(&[]).exits(0);
-    let seen = assert_data(&lab, &["cleaned"], seen).await;
-
-    // The snapshot on this machine stays.
-    lab.here(&["undo", &run, "--yes"]).exits(0);
-    assert_data(&lab, &["saved"], seen).await;
+    assert_data(&lab, &["cleaned"], seen).await;
+    lab.here(&["undo", &run, "--yes"]).exits(3).says("no copy of the data");
 }

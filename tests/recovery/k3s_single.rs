@@ -93,7 +93,7 @@ async fn a_server_with_etcd_comes_back_from_its_own_snapshot() {
 }
 
 /// Boots a server with SQLite, and takes a backup with these tags.
-async fn backed_up_sqlite(tag: &str, tags: &str) -> Rehearsal {
+pub(crate) async fn backed_up_sqlite(tag: &str, tags: &str) -> Rehearsal {
     let unit = "sed -i /cluster-init/d /etc/systemd/system/k3s.service; systemctl daemon-reload";
     let lab = server(tag, &format!("systemctl stop k3s; {unit}; rm -r {DB}")).await;
     let store = lab.directory().join("store");

@@ -58,6 +58,7 @@ mod interrupted;
 mod joining;
 mod k0s;
 mod k3s;
+mod k3s_defaults;
 mod k3s_salvaged;
 mod k3s_single;
 mod killed;

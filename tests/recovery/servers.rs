@@ -26,12 +26,24 @@ pub(crate) async fn one_survives(lab: &mut Rehearsal, kubectl: &str, point: &str
     assert_eq!(lab.members("node1").await.iter().filter(|one| !one.learner).count(), 3);
 }
 
-/// Somebody deletes what cannot be made anew.
+/// Somebody deletes what cannot be made anew. Clients never see a lower revision, and the rollback can be undone.
 pub(crate) async fn a_snapshot_is_restored(lab: &Rehearsal, kubectl: &str, backup: &Path) {
-    lab.exec("node3", &format!("{kubectl} delete configmap kept")).await.unwrap();
+    let change = format!("{kubectl} delete configmap kept && {kubectl} create configmap later");
+    lab.exec("node1", &change).await.unwrap();
     let restore = ["play", "restore-cluster-state", "--yes", "-e", &snapshot_in(backup)];
-    lab.rrecover(&restore).exits(0).says("VERIFIED");
-    lab.exec("node3", &format!("{kubectl} get configmap kept")).await.unwrap();
+    for (command, name) in [(&restore[..], "kept"), (&["undo", "--yes"], "later")] {
+        let before = lab.revision("node1").await;
+        lab.rrecover(command).exits(0).says("VERIFIED");
+        assert!(lab.revision("node1").await > before + 1_000_000);
+        let list = format!("{kubectl} get configmap kept later --ignore-not-found -o name");
+        assert_eq!(lab.exec("node1", &list).await.unwrap().trim(), format!("configmap/{name}"));
+    }
+    let saved = "find /var/lib/rancher/*/server/db/snapshots /var/lib/rrecover -name 'rrecover-*' -o -name 'k0s_backup*' | grep .";
+    let hosts = lab.hosts().iter().map(|host| lab.exec(&host.name, saved));
+    assert!(
+        futures_util::future::join_all(hosts).await.iter().any(Result::is_ok),
+        "no snapshot was saved first"
+    );
 }
 
 /// What a new machine has to have in the lab, which a released program has inside or a real machine doesn't need.

@@ -142,7 +142,14 @@ async fn files_go_back_unless_a_member_does_not_start_with_them() {
     let restore = ["play", "restore-files", "--yes", "-e", &backup, "-e", "files=/etc/etcd.env"];
     let saved = on_all(&lab, FILE).await;
     let edited = on_all(&lab, &format!("echo MINE=1 >>/etc/etcd.env; {FILE}")).await;
-    lab.rrecover(&restore).exits(0);
+    // The members run with the edit, so a restore of everything would change what works.
+    for host in ALL {
+        lab.exec(host, "systemctl restart etcd").await.unwrap();
+    }
+    let refused = lab.rrecover(&restore[..5]).exits(3);
+    refused.says("node2: /etc/etcd.env: - ").says("-e rr_repair=/etc/etcd.env");
+    assert_eq!(on_all(&lab, FILE).await, edited);
+    lab.rrecover(&restore).exits(0).says("node3: /etc/etcd.env");
 
     lab.here(&["undo", "--check"]).exits(0).says("node2: /etc/etcd.env");
     assert_eq!(on_all(&lab, FILE).await, saved);

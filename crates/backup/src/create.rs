@@ -37,6 +37,8 @@ pub struct BackupCreator<'a> {
     pub hosts: Vec<ProbeHost>,
     pub status: &'a ClusterStatus,
     pub console: &'a dyn Console,
+    /// Whether the operator has said that another cluster takes the place of the one in the earlier backups.
+    pub replaces_cluster: bool,
 }
 
 impl BackupCreator<'_> {
@@ -45,6 +47,7 @@ impl BackupCreator<'_> {
         let mut manifest = self.begun(wanted);
         if tags.contains(&Tag::Etcd) {
             self.must_have_objects(wanted)?;
+            self.must_be_same_cluster(manifest.cluster_uid.as_deref()).await?;
         }
         // First, since without it there is no use in the rest.
         if let Some((host, datastore)) =
@@ -54,7 +57,7 @@ impl BackupCreator<'_> {
             (manifest.version, manifest.taken_at) =
                 (WITH_SQLITE, jiff::Timestamp::now().to_string());
         } else if tags.contains(&Tag::Etcd) {
-            let (source, part) = self.etcd().await?;
+            let (source, part) = self.etcd(&mut manifest).await?;
             manifest.taken_at = jiff::Timestamp::now().to_string();
             let saved = self.hosts.iter().find(|host| host.name == source.host);
             manifest.etcd = Some(source);

@@ -2,10 +2,11 @@
 
 use super::console::Transfer;
 use super::manifest::SQLITE;
-use super::{BackupCreator, BackupError, Content, EtcdSource, Part, Temporary};
+use super::{Backup, BackupCreator, BackupError, Content, EtcdSource, Manifest, Part, Temporary};
 use bytes::Bytes;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_formats::sqlite;
+use rrecover_base::quote;
+use rrecover_formats::{kube_object, sqlite};
 use rrecover_model::backup_source::{NoBackupSource, backup_source};
 use rrecover_model::chain::started_empty;
 use rrecover_model::decision::WantedCluster;
@@ -21,6 +22,9 @@ use tokio::sync::mpsc::{Sender, channel};
 
 /// How long a member may take for the next piece of its snapshot. A busy disk is slow, not dead.
 const SILENCE: Duration = Duration::from_secs(60);
+
+/// How many of the newest backups are searched for one that has the cluster's UID.
+const MOST_COMPARED: usize = 20;
 
 impl BackupCreator<'_> {
     /// Refuses a cluster that was started without its data. Its backups would supersede those that have the data.
@@ -42,19 +46,42 @@ impl BackupCreator<'_> {
         kubes.any(|it| it.api.is_some()) && api_revisions(self.status).next().is_none()
     }
 
-    /// Refuses an etcd without Kubernetes objects while no API server can show that it is empty.
-    async fn must_have_namespaces(&self, access: &EtcdAccess, url: &str) -> Result<(), Failure> {
+    /// Returns the cluster's UID from etcd while no API server can show it. Refuses an etcd without Kubernetes objects.
+    async fn stored_uid(&self, access: &EtcdAccess, url: &str) -> Result<Option<String>, Failure> {
         if !self.is_api_down() {
-            return Ok(());
+            return Ok(None);
         }
-        match access.has_key_ending_with(url, "/namespaces/kube-system").await {
-            Ok(true) => {}
-            Ok(false) => {
-                return Err(empty(vec![format!("etcd at {url} has no namespace `kube-system`")]));
+        match access.value_by_suffix(url, "/namespaces/kube-system").await {
+            Ok(Some(namespace)) => Ok(kube_object::uid(&namespace)),
+            Ok(None) => Err(empty(vec![format!("etcd at {url} has no namespace `kube-system`")])),
+            Err(why) => {
+                let warning =
+                    format!("warning: etcd may be empty; its keys cannot be listed: {why}");
+                self.console.talk(&warning);
+                Ok(None)
             }
-            Err(why) => self
-                .console
-                .talk(&format!("warning: etcd may be empty; its keys cannot be listed: {why}")),
+        }
+    }
+
+    /// Refuses a datastore whose `uid` is not that of the earlier backups, which its own would supersede.
+    pub(super) async fn must_be_same_cluster(&self, uid: Option<&str>) -> Result<(), Failure> {
+        let Some(uid) = uid.filter(|_| !self.replaces_cluster) else { return Ok(()) };
+        let store = self.archive.store;
+        for id in store.backups().await?.iter().rev().take(MOST_COMPARED) {
+            let Ok(Backup { manifest, .. }) = Backup::read(store, id).await else { continue };
+            let has_data = manifest.parts.iter().any(|it| it.content == Content::EtcdSnapshot);
+            match manifest.cluster_uid.filter(|_| has_data) {
+                Some(earlier) if earlier != uid => {
+                    let message = "the datastore is not saved: it has another cluster's objects";
+                    let option = quote(&format!("rr_other_cluster={}", store.cluster()));
+                    return Err(Failure::new(Kind::Refused, message)
+                        .cause(format!("its namespace `kube-system` has the UID {uid}, and that of backup {id} has {earlier}"))
+                        .hint("no backup was taken; if the data was lost: `rrecover play restore-cluster-state -e backup=latest --identity FILE`")
+                        .hint(format!("if the cluster was created anew on purpose, add `-e {option}` once")));
+                }
+                Some(_) => break,
+                None => {}
+            }
         }
         Ok(())
     }
@@ -125,7 +152,10 @@ impl BackupCreator<'_> {
     }
 
     /// Saves the member that can best spare it.
-    pub(super) async fn etcd(&self) -> Result<(EtcdSource, Part), Failure> {
+    pub(super) async fn etcd(
+        &self,
+        manifest: &mut Manifest,
+    ) -> Result<(EtcdSource, Part), Failure> {
         let (name, view) = backup_source(self.status).map_err(|error| self.no_source(&error))?;
         let failed = |reason: String| BackupError::Source {
             host: name.to_owned(),
@@ -142,7 +172,10 @@ impl BackupCreator<'_> {
         let run_as = self.pool.run_as(name);
         let access = EtcdAccess::open(connection, run_as, name, &host.paths, SILENCE).await;
         let access = access.map_err(|error| failed(error.to_string()))?;
-        self.must_have_namespaces(&access, url).await?;
+        if let Some(uid) = self.stored_uid(&access, url).await? {
+            self.must_be_same_cluster(Some(&uid)).await?;
+            manifest.cluster_uid = Some(uid);
+        }
         if let Some(shown) = self.shown_revision().filter(|shown| *shown > view.revision) {
             // The probe may have asked the member first. A linearizable read makes a follower catch up.
             let again = access.views(std::slice::from_ref(url)).await.pop();

@@ -79,7 +79,7 @@ pub use prune::{Retention, merge, prune_by};
 pub use rehearsal::Rehearsal;
 pub use sandbox::{ControlPlane, Replayed, Source};
 pub use sandbox::{Material, Twin, TwinError};
-pub use saved_files::{RepairSource, files_in};
+pub use saved_files::{RepairSource, files_in, list as archive_of};
 pub use settings::Settings;
 pub use signature::{ManifestAuthor, Trusted, sign};
 pub use store::Store;

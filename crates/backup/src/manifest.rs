@@ -206,7 +206,7 @@ impl Manifest {
     }
 
     /// When it was taken, in seconds since 1970.
-    pub(crate) fn taken(&self) -> i64 {
+    pub fn taken(&self) -> i64 {
         self.taken_at.parse().map_or(0, jiff::Timestamp::as_second)
     }
 

@@ -130,7 +130,10 @@ pub(super) fn machine(header: &[u8; ELF_HEADER]) -> Option<&'static str> {
 }
 
 /// Reads a host's archive of files.
-pub(super) fn list(path: &Path) -> io::Result<HostArchive> {
+///
+/// # Errors
+/// The file cannot be read, or is no tar archive.
+pub fn list(path: &Path) -> io::Result<HostArchive> {
     let mut found = HostArchive { path: path.display().to_string(), ..HostArchive::default() };
     let mut links = Vec::new();
     for entry in tar::Archive::new(std::fs::File::open(path)?).entries_with_seek()? {

@@ -37,6 +37,8 @@ struct Node {
 struct Metadata {
     #[prost(string, tag = "1")]
     name: String,
+    #[prost(string, tag = "5")]
+    uid: String,
     #[prost(btree_map = "string, string", tag = "11")]
     labels: BTreeMap<String, String>,
 }
@@ -90,6 +92,18 @@ pub struct StoredNode {
     pub tainted: bool,
     /// Its internal addresses.
     pub addresses: Vec<String>,
+}
+
+/// Any object, as far as it has metadata.
+#[derive(Message)]
+struct Object {
+    #[prost(message, required, tag = "1")]
+    metadata: Metadata,
+}
+
+/// Decodes the UID of a stored object.
+pub fn uid(value: &[u8]) -> Option<String> {
+    decode::<Object>(value).map(|it| it.metadata.uid).filter(|uid| !uid.is_empty())
 }
 
 /// Decodes a stored Node.

@@ -14,6 +14,7 @@ use crate::distribution;
 use indexmap::IndexSet;
 use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use rrecover_base::units::RENEW_BEFORE_DAYS;
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{INITIAL_CLUSTER, REPAIR, WantedCluster, WantedHost, WantedNode};
 use rrecover_model::distribution::Distribution;
 use rrecover_model::distribution::kubespray::defaults::{
@@ -158,16 +159,10 @@ pub fn wanted(
     let option = |name: &str| lookup(&first, name);
     let [state, token] = INITIAL_CLUSTER.map(|name| option(name).map(|value| text_of(&value?)));
     Ok(WantedCluster {
-        fenced: names(option("rr_fence_confirmed")?.as_ref()),
-        restore_from: option(RESTORE_FROM)?.as_ref().and_then(text_of),
-        trust_declared: truth("trust_declared", option("trust_declared")?.as_ref())?,
-        without_digest: truth(WITHOUT_DIGEST, option(WITHOUT_DIGEST)?.as_ref())?,
         bootstrap: option("node_bootstrap")?.is_some(),
         run_id: run_id.to_owned(),
         bump_revision: bump(option("rr_bump_revision")?.as_ref())?,
-        acknowledged: names(option(ACKNOWLEDGED)?.as_ref()),
         endpoint: endpoint(option(ENDPOINT)?.as_ref())?,
-        confirmed_repairs: names(option(REPAIR)?.as_ref()),
         nodes: {
             let [planes, broken] =
                 [CONTROL_PLANE, BROKEN_CONTROL_PLANE].map(|names| of_groups(inventory, names));
@@ -182,6 +177,15 @@ pub fn wanted(
         balancers: inventory.group_hosts(BALANCERS),
         initial_cluster: state?.zip(token?).map(<[String; 2]>::from),
         hosts,
+        consent: Consent {
+            fenced: names(option("rr_fence_confirmed")?.as_ref()),
+            restore_from: option(RESTORE_FROM)?.as_ref().and_then(text_of),
+            trust_declared: truth("trust_declared", option("trust_declared")?.as_ref())?,
+            without_digest: truth(WITHOUT_DIGEST, option(WITHOUT_DIGEST)?.as_ref())?,
+            acknowledged: names(option(ACKNOWLEDGED)?.as_ref()),
+            confirmed_repairs: names(option(REPAIR)?.as_ref()),
+            ..Consent::default()
+        },
         ..WantedCluster::declared_as(distribution::distribution(inventory))
     })
 }

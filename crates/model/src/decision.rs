@@ -9,13 +9,17 @@ use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+mod consent;
 mod etcd;
+mod progress;
 mod repair;
 mod restore;
 mod severity;
 mod wanted;
 
+pub use consent::Consent;
 pub use etcd::*;
+pub use progress::{Baseline, RunProgress};
 #[doc(hidden)]
 pub use repair::HostRepair;
 #[doc(hidden)] // internal

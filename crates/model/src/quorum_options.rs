@@ -170,7 +170,7 @@ pub(super) fn fenced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
                     || *text == member.hex_id()
             })
     };
-    view.wanted.fenced.iter().any(names)
+    view.wanted.consent.fenced.iter().any(names)
 }
 
 /// Whether this run should try to start the member. The member must be stopped, still starting, or failed without a
@@ -189,7 +189,7 @@ pub(super) fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         }
         Unit::Absent => false,
     };
-    let tried = view.wanted.started.iter().any(|started| started == host);
+    let tried = view.wanted.progress.started.iter().any(|started| started == host);
     let complete =
         etcd.has_data() || node.member.as_ref().is_some_and(|it| is_prepared(view, node, it));
     // systemd keeps restarting a crashing unit until it reaches its start limit.
@@ -268,11 +268,13 @@ pub(super) fn is_survivor(node: &EtcdNode<'_>) -> bool {
             | MemberVerdict::Unknown
             | MemberVerdict::NotAMember
     );
-    fit && node.etcd().is_some_and(|etcd| {
-        etcd.has_data()
-            || etcd.has_left(LeftoverKind::Aside)
-            || etcd.has_left(LeftoverKind::Restored)
-    })
+    fit && node.etcd().filter(|etcd| !(etcd.has_data() && etcd.database_damaged)).is_some_and(
+        |etcd| {
+            etcd.has_data()
+                || (etcd.has_left(LeftoverKind::Aside) && !has_unread_copy(node))
+                || etcd.has_left(LeftoverKind::Restored)
+        },
+    )
 }
 
 /// Returns the members and hosts that can be restored from. If the membership is known, hosts outside it are excluded,
@@ -283,8 +285,20 @@ pub(super) fn survivors<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>>
     let of = |test: fn(&EtcdNode<'_>) -> bool| -> Vec<&EtcdNode<'a>> {
         view.nodes.iter().filter(belongs).filter(|node| test(node)).collect()
     };
-    let sound = of(is_survivor);
-    if sound.is_empty() { of(has_readable_database) } else { sound }
+    let tests = [is_survivor, has_readable_database, has_unread_copy];
+    tests.into_iter().map(of).find(|nodes| !nodes.is_empty()).unwrap_or_default()
+}
+
+/// Whether the host's only data is a directory that a run has moved aside, and whose database could not be read. It
+/// may have been moved because it was damaged.
+pub(super) fn has_unread_copy(node: &EtcdNode<'_>) -> bool {
+    node.etcd().filter(|etcd| !etcd.has_data() && etcd.cut_off_run().is_none()).is_some_and(
+        |etcd| {
+            let aside = etcd.leftovers.iter().filter(|left| left.kind == LeftoverKind::Aside);
+            let newest = aside.max_by_key(|left| &left.run).map(|left| &left.path);
+            etcd.copies.iter().any(|copy| Some(&copy.path) == newest && copy.revision.is_none())
+        },
+    )
 }
 
 /// Whether etcd fails on damaged files, such as its write-ahead log, but the database can still be read.

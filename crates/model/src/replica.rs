@@ -165,7 +165,7 @@ impl<'a> Replica<'a> {
 impl EtcdHost {
     /// Returns the ID of the run that restored this host's cluster, from the cluster token. Empty if the cluster was
     /// never restored; `None` if no token is known.
-    pub(super) fn lineage(&self) -> Option<&str> {
+    pub fn lineage(&self) -> Option<&str> {
         let written = self.config.as_ref().map(|config| config.token.as_str());
         let recorded = self.restored.as_ref().map(|record| record.token.as_str());
         let tokens = written.into_iter().chain(recorded).filter(|token| !token.is_empty());

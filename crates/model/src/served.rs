@@ -35,11 +35,11 @@ pub fn other_than_etcd(earlier: &ClusterStatus, later: &ClusterStatus) -> Vec<St
 /// Describes why the API does not serve the SQLite database that the run has restored. That restore raises the revision
 /// to its time in milliseconds, which no other database of the cluster has reached.
 pub(super) fn other_than_sqlite(wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
-    wanted.repaired.iter().find(|it| matches!(it.fix, RepairAction::Database { .. }))?;
+    wanted.progress.repaired.iter().find(|it| matches!(it.fix, RepairAction::Database { .. }))?;
     let Some((host, shown)) = api_revisions(status).next() else {
         return Some("no API server has shown that it serves the restored database".to_owned());
     };
-    (shown < wanted.baseline.as_ref()?.at * 1000).then(|| {
+    (shown < wanted.progress.baseline.as_ref()?.at * 1000).then(|| {
         format!("the API server of {host} is at revision {shown}, so it does not serve the restored database")
     })
 }
@@ -47,6 +47,7 @@ pub(super) fn other_than_sqlite(wanted: &WantedCluster, status: &ClusterStatus) 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::decision::RunProgress;
     use crate::decision::{Baseline, HostRepair};
     use crate::kube_view::tests::whole;
     use crate::status::{EtcdHost, MemberView};
@@ -63,8 +64,11 @@ mod tests {
         let fix =
             RepairAction::Database { path: "a".into(), archive: "b".into(), unit: "c".into() };
         let wanted = WantedCluster {
-            repaired: vec![HostRepair::new("w1", String::new(), fix)],
-            baseline: Some(Baseline { at: 7, ..Baseline::default() }),
+            progress: RunProgress {
+                repaired: vec![HostRepair::new("w1", String::new(), fix)],
+                baseline: Some(Baseline { at: 7, ..Baseline::default() }),
+                ..RunProgress::default()
+            },
             ..WantedCluster::default()
         };
         let differs = |api| other_than_sqlite(&wanted, &probe(0, api)).is_some();

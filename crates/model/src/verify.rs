@@ -3,7 +3,7 @@
 use super::chain::{does_not_work, unrepaired};
 use super::decide::{decide, diagnose, has_stale_config, strangers};
 use super::decision::{
-    Action, Decision, JoiningMember, MemberVerdict, Verification, WantedCluster,
+    Action, Decision, JoiningMember, MemberVerdict, Restore, Verification, WantedCluster,
 };
 use super::etcd_view::{EtcdNode, EtcdView};
 use super::goal::Goal;
@@ -409,17 +409,21 @@ fn planes_ready(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Str
 
 /// Checks that a restored cluster has a new cluster ID, and that its revision has not decreased.
 fn restored(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<String>) {
+    let expected = match &decision.etcd.restore {
+        // Without a revision bump, a snapshot restores to its own, older revision; the plan warns of that.
+        Some(Restore { snapshot: Some(file), bump_revision: 0, .. }) => Some(file.revision),
+        Some(restore) => Some(restore.revision_before),
+        None => decision.etcd.embedded.as_ref().and_then(|it| it.revision),
+    };
+    match (expected, view.revision()) {
+        (Some(_), None) => findings.push("no member has shown its revision".to_owned()),
+        (Some(expected), Some(revision)) if revision < expected => {
+            findings.push(format!("the revision decreased from {expected} to {revision}"));
+        }
+        _ => {}
+    }
     let Some(restore) = &decision.etcd.restore else { return };
     if restore.cluster_id_before.is_some() && view.cluster_id() == restore.cluster_id_before {
         findings.push("the restored cluster has the old cluster's ID".to_owned());
-    }
-    // Without a revision bump, a snapshot restores to its own, older revision; the plan warns of that.
-    let expected = match &restore.snapshot {
-        Some(snapshot) if restore.bump_revision == 0 => snapshot.revision,
-        _ => restore.revision_before,
-    };
-    let revision = view.revision().unwrap_or(0);
-    if revision < expected {
-        findings.push(format!("the revision decreased from {expected} to {revision}"));
     }
 }

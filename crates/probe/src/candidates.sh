@@ -1,6 +1,6 @@
 # shellcheck shell=sh
-# Finds the sources of etcd's configuration. Runs after on_host.sh, and writes nothing.
-: inputs "${configured_by-} ${deployment-} ${env_file-} ${has_operator-} ${pod-} ${server_files-} ${unit-}"
+# Finds the sources of etcd's configuration. Requires on_host.sh and server_layout.sh, and writes nothing.
+: inputs "${configured_by-} ${deployment-} ${env_file-} ${has_operator-} ${pod-} ${server_config-} ${unit-}"
 
 # Prints the paths that standard input names as etcd's configuration file.
 config_files() {
@@ -35,7 +35,7 @@ print_unsafe_candidates() {
 		)
 		files=$(unit_files)
 		case $deployment in
-		embedded | server) files="$files $server_files" ;;
+		embedded | server) files="$files $(locate_server "$unit" && printf '%s\n' "$server_config")" ;;
 		*) files="$files $env_file $configured_by" ;;
 		esac
 		;;

@@ -110,10 +110,15 @@ upstream_file() (
 	printf '%s\n' "$found" | awk 'END { if (NR != 1 || $0 == "") exit 1; print }'
 )
 
-# upstreams FILE PORT: prints the backends on a port after a `|`, or fails. A load balancer may have others too. nginx has
-# `server HOST:PORT;`, and HAProxy `server NAME HOST:PORT …`.
+# upstreams FILE PORT: prints the backends on a port after a `|`, and `|` alone between two lists, or fails. A load balancer
+# may have others too. nginx has `server HOST:PORT;`, and HAProxy `server NAME HOST:PORT …`.
 upstreams() {
-	sed -n "s/^[[:space:]]*server[[:space:]]\{1,\}\([^[:space:]]*[[:space:]]*[^[:space:]]*:$2\)\([[:space:];].*\)\{0,1\}\$/|\1/p" "$1" 2>/dev/null | grep .
+	awk -v "port=:$2;?\$" '
+		{ sub(/\r$/, "") }
+		/^[ \t]*(#|$)/ { next }
+		$1 != "server" || ($2 !~ port && $3 !~ port) { is_apart = found; next }
+		{ print (is_apart ? "|\n|" : "|") ($2 ~ port ? $2 : $2 " " $3); found = 1; is_apart = 0 }
+		END { exit !found }' "$1" 2>/dev/null
 }
 
 # unit_inputs UNIT: prints the paths of a service's configuration: its units, what they name, and its directory in /etc.

@@ -11,22 +11,34 @@ const PAGE: i64 = 5000;
 const DEADLINE: Duration = Duration::from_secs(120);
 
 impl EtcdAccess {
-    /// Whether the member at `url` has a key that ends with `suffix`. Needs no quorum.
+    /// Returns the value of the first key of the member at `url` that ends with `suffix`. Needs no quorum.
     ///
     /// # Errors
     /// The reason why the keys cannot be listed.
-    pub async fn has_key_ending_with(&self, url: &str, suffix: &str) -> Result<bool, String> {
+    pub async fn value_by_suffix(
+        &self,
+        url: &str,
+        suffix: &str,
+    ) -> Result<Option<Vec<u8>>, String> {
         let search = async {
             let client = self.connect(url).await.map_err(|error| error.to_string())?;
+            let range = async |first: Vec<u8>, keys_only: bool| {
+                let page =
+                    RangeRequest::page(first, "0".to_owned(), if keys_only { PAGE } else { 1 });
+                let page = RangeRequest { serializable: true, keys_only, ..page };
+                client.range(page).await.map_err(|error| error.message().to_owned())
+            };
             let mut first = b"/".to_vec();
             loop {
-                let page = RangeRequest::page(first, "0".to_owned(), PAGE);
-                let page = RangeRequest { serializable: true, keys_only: true, ..page };
-                let page = client.range(page).await.map_err(|error| error.message().to_owned())?;
-                let is_found = page.kvs.iter().any(|it| it.key.ends_with(suffix.as_bytes()));
-                match page.kvs.last().filter(|_| page.more && !is_found) {
+                let page = range(first, true).await?;
+                if let Some(found) = page.kvs.iter().find(|it| it.key.ends_with(suffix.as_bytes()))
+                {
+                    let found = range(found.key.clone(), false).await?.kvs.pop();
+                    return Ok(found.map(|it| it.value));
+                }
+                match page.kvs.last().filter(|_| page.more) {
                     Some(last) => first = [&last.key[..], &[0]].concat(),
-                    None => return Ok(is_found),
+                    None => return Ok(None),
                 }
             }
         };

@@ -13,6 +13,7 @@ use indexmap::IndexMap;
 use rrecover_model::distribution::{Distribution, shell};
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog};
+use rrecover_model::kube::upstreams::Upstreams;
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_model::script::{CA, variables};
@@ -227,7 +228,8 @@ pub(super) fn read(sections: &Sections<'_>, layout: Box<KubeLayout>) -> KubeHost
         certificates,
         api: sections.get("api").map(|lines| api(lines, sections, &layout)),
         reaches: IndexMap::new(),
-        proxy_upstreams: upstreams(sections.lines("proxy")),
+        proxy_upstreams: upstreams(sections.lines("proxy")).map(|it| it.lists.concat()),
+        upstreams: upstreams(sections.lines("proxy")),
         kubelet_server: kubeconfigs.get(&*layout.kubelet_kubeconfig).cloned(),
         kubeconfigs,
         tools: tools
@@ -321,16 +323,12 @@ fn logs(lines: &[&str]) -> IndexMap<String, PodLog> {
 }
 
 /// Returns the upstreams of the host's API server load balancer (nginx or HAProxy); `None` if the host has none.
-fn upstreams(lines: &[&str]) -> Option<Vec<String>> {
-    let (_, servers) = lines.split_first()?;
-    let address = |line: &&str| {
-        let words = line.split_whitespace();
-        let address = words.map(|word| word.trim_end_matches(';')).find(|word| {
-            word.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok())
-        });
-        address.map(str::to_owned)
-    };
-    Some(servers.iter().filter_map(address).collect())
+fn upstreams(lines: &[&str]) -> Option<Upstreams> {
+    let (kind, servers) = lines.split_first()?;
+    let address = |line: &&str| Some(line.rsplit(' ').next()?.trim_end_matches(';').to_owned());
+    let lists =
+        servers.split(|line| line.is_empty()).map(|list| list.iter().filter_map(address).collect());
+    Some(Upstreams { lists: lists.collect(), is_service: *kind == "is a service" })
 }
 
 /// Parses the exit code and output of the `/readyz` request, and the results of the API queries after that request.

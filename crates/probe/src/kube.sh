@@ -55,7 +55,7 @@ for process in /proc/[0-9]*; do
 	case $name in haproxy | keepalived | kube-vip | nginx) running="$running$name " ;; esac
 	case $name in containerd-shim | conmon) has_containers=yes ;; esac
 	case $name in
-	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy)
+	kubelet | kubeadm | kube-apiserver | kube-controller | kube-scheduler | "${api_server_process:-etcd}" | etcd | nginx | haproxy | keepalived | kube-vip)
 		# Calico's `kube-controllers` is truncated to the same name as the controller manager.
 		[ "$name" != kube-controller ] || ! grep -qas kube-controllers "$process/cmdline" || continue
 		# A component in another network namespace belongs to another cluster.
@@ -198,7 +198,7 @@ local_facts() {
 			! upstream_files "$one" >/dev/null || unused=$one
 			continue
 		fi
-		echo '|is there'
+		echo '|is a service'
 		upstreams "$path" "$api_port"
 		break
 	done

@@ -58,7 +58,7 @@ fn a_control_plane_is_read_whole() {
          |kubeconfig /etc/kubernetes/kubelet.conf\n|server https://localhost:6443\n\
          |path /var/lib/kubelet/pki/kubelet-client-current.pem\n\
          |written 1700000001 /var/lib/kubelet/pki/kubelet-client-current.pem\n\
-         == proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443 check\n\
+         == proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443\n\
          == api\n|0\n|[+]ping ok\n|[-]etcd failed: reason withheld\n|readyz check failed\n\
          {}\
          == csrs\n|listed\n|pending\n|\n== end\n",

@@ -25,6 +25,7 @@ pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
         state: super::kube::unit(value(lines, "state")?),
         service: service(lines),
         root: value(lines, "root")?.to_owned(),
+        config: value(lines, "config").map(str::to_owned),
         datastore: datastore(value(lines, "datastore")?, value(lines, "lost").is_some()),
         errors: sections.lines("server_errors").iter().filter_map(|line| quoted(line)).collect(),
         born,

@@ -62,6 +62,7 @@ server_facts() {
 	done
 	section server
 	printf '|%s\n' "unit $server_unit" "state $(unit "$server_unit")" "root $server_root" "datastore $datastore"
+	[ -z "$server_config" ] || printf '|config %s\n' "${server_config%% *}"
 	[ -z "$server_without_etcd" ] || echo '|without_etcd yes'
 	[ -z "$server_born" ] || stat -c '|born %Y' -- "$server_born" 2>/dev/null
 	case $datastore in sqlite*) database_facts "${datastore#* }" ;; esac

@@ -134,7 +134,7 @@ fn node_name(wanted: &WantedCluster, status: &ClusterStatus, host: &str) -> Stri
 /// A node stays ready for a while after its kubelet has stopped, so a repaired one has to show a new heartbeat.
 async fn add_heartbeats(pool: &Pool, wanted: &WantedCluster, status: &mut ClusterStatus) {
     let repaired =
-        wanted.repaired.iter().filter(|it| it.units.iter().any(|unit| unit == "kubelet"));
+        wanted.progress.repaired.iter().filter(|it| it.units.iter().any(|unit| unit == "kubelet"));
     let repaired: IndexSet<&String> = repaired.map(|repair| &repair.host).collect();
     for host in repaired {
         let Some(api) = api_servers(pool, status).await.into_iter().next() else { return };

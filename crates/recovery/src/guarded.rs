@@ -21,6 +21,17 @@ pub(super) fn guarded(
     wanted: &WantedCluster,
     status: &ClusterStatus,
 ) -> Result<Guarded, Box<Refusal>> {
+    decide_and_check(guard, wanted, status).map_err(|mut refusal| {
+        refusal.way_out.iter_mut().for_each(|way| *way = wanted.consent.carried_into(way));
+        refusal
+    })
+}
+
+fn decide_and_check(
+    guard: Option<&mut Guard>,
+    wanted: &WantedCluster,
+    status: &ClusterStatus,
+) -> Result<Guarded, Box<Refusal>> {
     let mut plan =
         Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
     let distribution = plan.decision.distribution();
@@ -33,6 +44,13 @@ pub(super) fn guarded(
     if etcd.restore.is_none() && etcd.salvage.as_ref().is_some_and(|it| it.salvaged.holes.is_some())
     {
         plan.decision.losses.push(Holes::LOSS.to_owned());
+    } else if let Some(salvage) =
+        plan.decision.etcd.salvage.as_ref().filter(|it| it.server.is_some())
+    {
+        let revision = salvage.salvaged.revision;
+        plan.decision.losses.push(format!(
+            "writes after revision {revision}, if any: the server acknowledges a write before it is on the disk"
+        ));
     }
     let Some(guard) = guard else { return Ok(plan) };
     guard.observe(status);

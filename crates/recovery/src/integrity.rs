@@ -1,4 +1,5 @@
-//! Checks a copy of a datastore's files when a log calls them damaged. Such a line may be old, or about something else.
+//! Checks a copy of a datastore's files: those of SQLite, which k3s serves as long as it reads no damaged page, and those
+//! that a log calls damaged. Such a line may be old, or about something else.
 
 use super::session::Session;
 use rrecover_backup::Temporary;
@@ -14,6 +15,9 @@ use std::time::Duration;
 
 /// The timeout for listing a datastore's files.
 const LISTING: Duration = Duration::from_secs(30);
+
+/// How often a SQLite database is copied. Its log starts over after about 4 MB of writes.
+const ATTEMPTS: usize = 3;
 
 /// A server usually starts within so many seconds.
 const STARTS_WITHIN: i64 = 60;
@@ -32,13 +36,13 @@ impl Session {
     ) {
         let past = || self.past.lock().unwrap_or_else(PoisonError::into_inner);
         for (name, host) in &mut status.hosts {
-            let database = suspect_sqlite(host);
+            let database = sqlite_to_check(host);
             let etcd = host.etcd.as_mut().filter(|etcd| is_suspect(etcd, most_bytes));
             if database.is_none() && etcd.is_none() {
                 continue;
             }
             // Only a repair replaces the files.
-            let key = (name.clone(), wanted.repaired.len());
+            let key = (name.clone(), wanted.progress.repaired.len());
             let mut integrity = past().integrity.get(&key).cloned();
             if integrity.is_none()
                 && let Ok(connection) = pool.connect(name).await
@@ -63,14 +67,14 @@ impl Session {
     }
 }
 
-/// Returns the path of the host's SQLite database, if its server has logged that one is damaged, was stopped for a
+/// Returns the path of the host's SQLite database, if its server runs, has logged that one is damaged, was stopped for a
 /// salvage, or hangs in its start. k3s logs that error for five minutes, and then nothing.
-fn suspect_sqlite(host: &HostStatus) -> Option<String> {
+fn sqlite_to_check(host: &HostStatus) -> Option<String> {
     let (server, now) = (host.server()?, host.kube()?.facts.now);
     let is_pending = host.etcd.as_ref().is_some_and(|it| it.salvage_marks.is_pending);
     let hangs = server.service.started.is_some_and(|at| now - at > STARTS_WITHIN);
     let is_suspect = match server.state {
-        Unit::Active => false,
+        Unit::Active => server.deleted.is_none(),
         Unit::Activating => is_pending || hangs,
         _ => is_pending,
     };
@@ -105,12 +109,22 @@ impl Files {
         download(&*self.connection, self.run_as.clone(), path, &sqlite::create(to).ok()?).await.ok()
     }
 
-    /// Returns `None` without a consistent copy. As in a backup, the log must not start over while it is made.
+    /// Returns `None` without a consistent copy.
     async fn of_sqlite(&self, path: &str, most_bytes: u64) -> Option<Integrity> {
+        let bytes = self.output(&format!("wc -c <{}", quote(path))).await?;
+        (bytes.trim().parse::<u64>().ok()? <= most_bytes).then_some(())?;
+        for _ in 0..ATTEMPTS {
+            if let Some(integrity) = self.of_sqlite_copy(path).await {
+                return Some(integrity);
+            }
+        }
+        None
+    }
+
+    /// As in a backup, the log must not start over while the copy is made.
+    async fn of_sqlite_copy(&self, path: &str) -> Option<Integrity> {
         let log = format!("{path}-wal");
         let (database, directory) = (quote(path), Temporary::new().ok()?);
-        let bytes: u64 = self.output(&format!("wc -c <{database}")).await?.trim().parse().ok()?;
-        (bytes <= most_bytes).then_some(())?;
         let generation = format!(
             "od -An -tx1 -N 32 {} 2>/dev/null | grep . || stat -L -c 'no log %y' {database}",
             quote(&log)

@@ -6,6 +6,7 @@
 
 mod active_run;
 pub mod catalog;
+mod changed_hosts;
 mod claim;
 mod consent;
 mod copies;
@@ -15,10 +16,12 @@ mod evidence;
 mod exclusive;
 mod extra_vars;
 mod fence;
+mod file_restore;
 mod goals;
 mod guarded;
 mod integrity;
 pub mod journal;
+mod judged;
 mod last_run;
 mod live;
 mod load;

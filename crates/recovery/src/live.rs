@@ -21,6 +21,9 @@ use rrecover_ssh::Pool;
 use serde_json::json;
 use std::sync::Arc;
 
+/// The last finding of a run that is not verified.
+pub(super) const DIAGNOSE: &str = "next: `rrecover diagnose` shows the problem and how to fix it";
+
 impl Run {
     /// Recovers one etcd cluster, and returns the exit code.
     pub(super) async fn rounds(
@@ -29,14 +32,14 @@ impl Run {
         pool: &Arc<Pool>,
     ) -> Result<u8, Failure> {
         self.options.yes |= self.session.skips_confirmation(&wanted)?;
-        wanted.unattended = self.options.yes;
+        wanted.consent.unattended = self.options.yes;
         agreed(&wanted)?;
         let status = self.first_look(pool, &mut wanted).await?;
         if let Some(state) = &self.state {
             state.must_be_outside(&status)?;
         }
         self.succeed_unfinished(&status, &mut wanted);
-        wanted.baseline = Some(baseline(&wanted, &status));
+        wanted.progress.baseline = Some(baseline(&wanted, &status));
         let mut live =
             Live { run: self, pool, snapshot: wanted.snapshot.clone(), active: None, acted: false };
         let rounds = Rounds::new(&mut live, self.options, wanted.clone(), status.clone());
@@ -74,11 +77,11 @@ impl Run {
         wanted: &mut WantedCluster,
     ) {
         // Keeps the flag for the second etcd cluster, because recovering the first clears the old lock and run mark.
-        wanted.resumes = self.resumes;
+        wanted.progress.resumes = self.resumes;
         if let Some(message) = succeed_unfinished(status, wanted) {
             self.notice(&message);
         }
-        self.resumes = wanted.resumes;
+        self.resumes = wanted.progress.resumes;
         self.session.run_id.clone_from(&wanted.run_id);
     }
 
@@ -255,8 +258,7 @@ impl Environment for Live<'_> {
             findings.extend(outcome(wanted, status));
             findings.extend(decision.afterwards.iter().map(|what| format!("next: {what}")));
         } else {
-            findings
-                .push("next: `rrecover diagnose` shows the problem and how to fix it".to_owned());
+            findings.push(DIAGNOSE.to_owned());
         }
         let event = Event::Verified { holds, findings };
         if let Some(active) = &self.active {

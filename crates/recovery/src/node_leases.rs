@@ -2,7 +2,7 @@
 
 use super::evidence::api_servers;
 use super::observe::SETTLING;
-use rrecover_model::judge::NodeLeases;
+use rrecover_model::judge::{Judge, NodeLeases};
 use rrecover_model::status::ClusterStatus;
 use rrecover_ssh::Pool;
 use std::time::Duration;
@@ -34,4 +34,24 @@ pub(super) async fn list_until(
         }
         sleep(PAUSE).await;
     }
+}
+
+/// Waits until the nodes that worked have renewed their Leases, and describes those that have not. `earlier` is the
+/// listing from right after the last change, if there is one. `list` is like [`list_until`].
+pub(super) async fn silent_nodes(
+    judge: &Judge,
+    earlier: Option<NodeLeases>,
+    list: impl AsyncFn(&dyn Fn(&NodeLeases) -> bool) -> Option<NodeLeases>,
+) -> Option<String> {
+    judge.expects_leases().then_some(())?;
+    let listings = async {
+        let earlier = match earlier {
+            Some(leases) => leases,
+            None => list(&|_| true).await?,
+        };
+        let later = list(&|it| judge.silent_nodes(&earlier, it).is_none()).await?;
+        Some(judge.silent_nodes(&earlier, &later))
+    };
+    let unread = "the nodes could not be checked: no API server listed their Leases";
+    listings.await.unwrap_or_else(|| Some(unread.to_owned()))
 }

@@ -10,6 +10,7 @@ use rrecover_model::decision::WantedCluster;
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::kube::status::KubeHost;
+use rrecover_model::kube::upstreams::keep_own;
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_model::quorum::unsettled_for;
@@ -197,6 +198,7 @@ impl Session {
             if !in_time || (!again && (looks > 1 || !slow)) {
                 Box::pin(self.add_past(pool, wanted, (hosts, &limits), &mut status)).await;
                 Box::pin(self.add_copies(wanted, &mut status)).await;
+                keep_own(wanted, &mut status);
                 note_resumable(&mut status);
                 self.compare_layouts(&mut status);
                 return Ok(status);
@@ -283,7 +285,7 @@ impl Session {
         holds: impl Fn(&ClusterStatus) -> bool,
     ) -> Result<ClusterStatus, Failure> {
         let end = Instant::now() + self.second * seconds;
-        let has_pods = !wanted.repaired.is_empty() && !wanted.nodes.is_empty();
+        let has_pods = !wanted.progress.repaired.is_empty() && !wanted.nodes.is_empty();
         let (least, most) =
             if has_pods { WHILE_PODS_START } else { (BETWEEN_LOOKS, BETWEEN_LOOKS) };
         let mut pause = self.second * if has_pods { least } else { 0 };

@@ -3,11 +3,14 @@
 use super::active_run::{ActiveRun, Begin};
 use super::consent::{Question, interrupted, left_before, refused};
 use super::guarded::guarded;
+use super::live::DIAGNOSE;
 use super::preflight::Planned;
 use super::run::Run;
-use rrecover_base::error::Failure;
+use rrecover_base::error::{Failure, Kind};
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::guard::Guard;
+use rrecover_playbook::event::Event;
+use rrecover_playbook::plan::{Plan, PlannedTask};
 use rrecover_report::may_run;
 use rrecover_ssh::Pool;
 use std::sync::Arc;
@@ -83,15 +86,15 @@ impl Run {
     /// Runs playbooks that have no `decide:` goal. They run once, without recovery rounds.
     async fn run_plain(&mut self, pool: &Arc<Pool>) -> Result<u8, Failure> {
         self.need_hosts_of_plays()?;
-        let plan = self.compile(None)?;
-        self.check_origin_of_files(pool).await?;
-        let destructive = plan
-            .plays
-            .iter()
-            .filter(|play| !play.batches.is_empty() || play.undecided_hosts.is_some())
-            .flat_map(|play| play.tasks().into_iter().chain(&play.handlers))
-            .filter(|task| task.destructive)
-            .collect::<Vec<_>>();
+        let mut plan = self.compile(None)?;
+        let built_in = self.playbooks.iter().all(|playbook| playbook.directory.is_none());
+        let mut before = None;
+        if built_in && !destructive_tasks(&plan).is_empty() && !self.brings_fault_back {
+            before = Box::pin(self.look_before(pool)).await?;
+            plan = self.compile(None)?;
+        }
+        let destructive = destructive_tasks(&plan);
+        let mut before = before.filter(|_| !destructive.is_empty() && !self.options.check);
         let lock_hosts =
             if destructive.is_empty() { Vec::new() } else { self.session.control_plane() };
         if !destructive.is_empty() {
@@ -100,14 +103,37 @@ impl Run {
             self.remarks.iter().for_each(|remark| self.notice(remark));
             let mut about = vec!["Run these destructive tasks?".to_owned()];
             // Built-in playbooks have tasks for every distribution, so the prompt lists only those that may run.
-            let built_in = self.playbooks.iter().all(|playbook| playbook.directory.is_none());
             let named = destructive.iter().filter(|task| !built_in || may_run(task));
             about.extend(named.map(|task| format!("  - {}", task.name)));
             self.confirm(Question { about, changed: false, unattended: None }).await?;
         }
         let begin = Begin { run: self, pool, lock_hosts, known: None };
         let mut active = ActiveRun::begin(begin).await?;
+        if let Some(before) = &mut before {
+            before.note_leases(pool).await;
+        }
         let outcome = active.run(&plan).await?;
-        active.finish(&outcome, outcome.exit_code()).await
+        let findings = match before.filter(|_| outcome.exit_code() == 0) {
+            Some(before) => Box::pin(self.worse(pool, &before)).await,
+            None => Vec::new(),
+        };
+        if findings.is_empty() {
+            return active.finish(&outcome, outcome.exit_code()).await;
+        }
+        let event = Event::Verified {
+            holds: false,
+            findings: [findings, vec![DIAGNOSE.to_owned()]].concat(),
+        };
+        active.note(&event);
+        self.operator.send(event);
+        active.finish(&outcome, Kind::Unverified.exit_code()).await
     }
+}
+
+/// Returns the destructive tasks of the plays that may have hosts.
+fn destructive_tasks(plan: &Plan) -> Vec<&PlannedTask> {
+    let plays =
+        plan.plays.iter().filter(|it| !it.batches.is_empty() || it.undecided_hosts.is_some());
+    let tasks = plays.flat_map(|play| play.tasks().into_iter().chain(&play.handlers));
+    tasks.filter(|task| task.destructive).collect()
 }

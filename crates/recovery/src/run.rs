@@ -56,8 +56,10 @@ pub struct Run {
     pub(super) begun: Arc<AtomicBool>,
     /// The `-e` variables that no playbook reads.
     pub(crate) unread: Vec<String>,
-    /// The lines shown above an undo's confirmation prompt. They describe which data is restored and which is lost.
+    /// The lines shown above the confirmation prompt. They describe which data is restored and which is lost.
     pub(super) remarks: Vec<String>,
+    /// Whether the operator has asked to undo a repair or a salvage, after which things are meant to be worse.
+    pub(super) brings_fault_back: bool,
     /// Deletes the decrypted backup if the process dies. Once the run has begun, `resume` needs those files.
     #[doc(hidden)] // internal
     pub decrypted: Option<Arc<Remover>>,
@@ -113,6 +115,7 @@ impl Run {
             begun: Arc::default(),
             unread: Vec::new(),
             remarks: Vec::new(),
+            brings_fault_back: false,
             decrypted: None,
         }
     }

@@ -1,6 +1,7 @@
 //! Checks that a backup is one of this cluster, before anything is restored from it.
 
 use super::run::Run;
+use super::session::Session;
 use super::wanted::OTHER_CLUSTER;
 use rrecover_backup::{Content, Manifest, manifest_in, manifest_of};
 use rrecover_base::error::{Failure, Kind};
@@ -8,10 +9,19 @@ use rrecover_model::decision::WantedCluster;
 use rrecover_model::kube::adapt::is_authority;
 use rrecover_model::status::ClusterStatus;
 use rrecover_probe::certificate;
-use rrecover_ssh::Pool;
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::path::Path;
+
+impl Session {
+    /// Whether the operator has given this name as `rr_other_cluster`.
+    pub fn names_other_cluster(&self, name: &str) -> bool {
+        let asked = self.inventory.extra_vars().get(OTHER_CLUSTER).map(|it| &it.value);
+        asked.is_some_and(|it| {
+            it.as_str().map_or_else(|| Value::to_string(it), str::to_owned) == name
+        })
+    }
+}
 
 impl Run {
     /// Checks the backup that the snapshot is from, and names it as the snapshot's origin if it is this cluster's.
@@ -35,23 +45,6 @@ impl Run {
             wanted.snapshot_origin.get_or_insert(format!("backup {}", manifest.id));
         }
         Ok(())
-    }
-
-    /// The same for a built-in playbook that reads a backup, but makes no decision.
-    pub(super) async fn check_origin_of_files(&self, pool: &Pool) -> Result<(), Failure> {
-        let given =
-            self.session.inventory.extra_vars().get("backup").and_then(|it| it.value.as_str());
-        let given =
-            given.filter(|_| self.playbooks.iter().all(|playbook| playbook.directory.is_none()));
-        // The playbook reports a backup that cannot be read, and works on any inventory.
-        let Some(directory) = given.map(Path::new) else { return Ok(()) };
-        let (Ok(manifest), Ok(wanted)) =
-            (manifest_in(directory), self.session.wanted("recover-control-plane", None))
-        else {
-            return Ok(());
-        };
-        let status = self.session.observe_promptly(pool, &wanted).await?;
-        self.is_own(&manifest, directory, &status).map(drop)
     }
 
     /// Whether the backup shares a CA or the UID of `kube-system` with the hosts. A cluster may have replaced its CA.
@@ -83,12 +76,7 @@ impl Run {
             status.cluster_uid().zip(manifest.cluster_uid.as_ref()).map(|(a, b)| a == *b);
         let Some(is_own) = same_ca.max(same_uid) else { return Ok(false) };
         let name = &manifest.cluster;
-        let asked = self.session.inventory.extra_vars().get(OTHER_CLUSTER).map(|it| &it.value);
-        if is_own
-            || asked.is_some_and(|value| {
-                value.as_str().map_or_else(|| Value::to_string(value), str::to_owned) == *name
-            })
-        {
+        if is_own || self.session.names_other_cluster(name) {
             return Ok(is_own);
         }
         let differs = if same_ca.is_some() {

@@ -6,7 +6,7 @@ use rrecover_base::error::{Problem, Problems};
 use rrecover_base::redact::{Redactor, Secret};
 use rrecover_inventory::kubespray;
 use rrecover_model::groups::{CONTROL_PLANE, ETCD};
-use rrecover_playbook::inventory::Inventory;
+use rrecover_playbook::inventory::{Inventory, Variable};
 use rrecover_playbook::plan::HostScopes;
 use rrecover_playbook::template::Scope;
 use rrecover_ssh::{Defaults, Target};
@@ -78,6 +78,13 @@ pub struct Session {
 }
 
 impl Session {
+    /// Sets extra variables, which override those from the command line.
+    pub(crate) fn set_variables(&mut self, all: impl IntoIterator<Item = (&'static str, Value)>) {
+        let all = all.into_iter().map(|(name, value)| (name.to_owned(), Variable::new(value)));
+        self.inventory = Arc::new(Inventory::clone(&self.inventory).with_extra_vars(all.collect()));
+        self.scopes = HostScopes::new(&self.inventory, &self.run_id);
+    }
+
     /// Sets the defaults for diagnosis and recovery: commands run as root unless configured otherwise, and silent hosts
     /// time out sooner than in ordinary playbooks.
     pub fn for_recovery(&mut self) {

@@ -47,7 +47,7 @@ impl Session {
         let left = unsupported.into_iter().chain(marks);
         Problems(left.filter_map(|problem| self.go_on_without(problem).err()).collect()).or(())?;
         let mut wanted = wanted::wanted(inventory, &lookup, &self.run_id)?;
-        wanted.confirmed_repairs.extend(self.confirmed_repairs.clone());
+        wanted.consent.confirmed_repairs.extend(self.confirmed_repairs.clone());
         wanted.goal = wanted::goal(goal, &wanted, &lookup)?;
         if let Some(pattern) = limit {
             wanted.limit = Some(self.inventory.select(pattern)?);
@@ -137,7 +137,7 @@ fn date(file: &mut SnapshotFile) {
 
 /// Warns about names in `rr_fence_confirmed` that look like mistyped hosts. Member names and IDs are valid there too.
 pub(super) fn warn_of_unknown(wanted: &WantedCluster, status: &ClusterStatus) {
-    if wanted.fenced.is_empty() {
+    if wanted.consent.fenced.is_empty() {
         return;
     }
     let members = assess(wanted, status).findings;
@@ -148,7 +148,7 @@ pub(super) fn warn_of_unknown(wanted: &WantedCluster, status: &ClusterStatus) {
     let unknown = |name: &&String| {
         !hosts.contains(&name.as_str()) && !of_kubernetes(name) && !is_member(name)
     };
-    for name in wanted.fenced.iter().filter(unknown) {
+    for name in wanted.consent.fenced.iter().filter(unknown) {
         if let Some(hint) = did_you_mean(&near_matches(name, hosts.iter().copied())) {
             tracing::warn!(
                 "warning: `rr_fence_confirmed` names `{name}`, which is not an etcd host; {hint}"
@@ -194,7 +194,9 @@ fn snapshot(path: &Path, digest: Option<&Value>) -> Result<SnapshotFile, Failure
 /// Refuses a snapshot without a checksum in an unattended run: `--yes` alone does not accept that risk.
 pub(super) fn agreed(wanted: &WantedCluster) -> Result<(), Failure> {
     match &wanted.snapshot {
-        Some(file) if !file.has_digest && wanted.unattended && !wanted.without_digest => {
+        Some(file)
+            if !file.has_digest && wanted.consent.unattended && !wanted.consent.without_digest =>
+        {
             Err(refused(format!("refused (I-14): {}", file.without_digest()))
                 .hint("restore a file that `etcdctl snapshot save` wrote, if there is one")
                 .hint("if this file is the only copy: `-e etcd_snapshot_without_digest=true`"))
@@ -210,18 +212,32 @@ fn refused(message: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rrecover_model::decision::Consent;
 
     #[test]
     fn yes_alone_does_not_restore_a_copied_database() {
         let file = SnapshotFile { path: "copied.db".into(), ..SnapshotFile::default() };
-        let wanted =
-            WantedCluster { snapshot: Some(file), unattended: true, ..WantedCluster::default() };
+        let wanted = WantedCluster {
+            snapshot: Some(file),
+            consent: Consent { unattended: true, ..Consent::default() },
+            ..WantedCluster::default()
+        };
         let failure = agreed(&wanted).unwrap_err();
         assert_eq!(failure.kind, Kind::Refused);
         assert!(failure.to_string().contains("-e etcd_snapshot_without_digest=true"), "{failure}");
-        assert!(agreed(&WantedCluster { without_digest: true, ..wanted.clone() }).is_ok());
         assert!(
-            agreed(&WantedCluster { unattended: false, ..wanted }).is_ok(),
+            agreed(&WantedCluster {
+                consent: Consent { without_digest: true, ..wanted.consent.clone() },
+                ..wanted.clone()
+            })
+            .is_ok()
+        );
+        assert!(
+            agreed(&WantedCluster {
+                consent: Consent { unattended: false, ..wanted.consent.clone() },
+                ..wanted
+            })
+            .is_ok(),
             "there is a question"
         );
     }

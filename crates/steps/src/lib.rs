@@ -70,5 +70,5 @@ use rrecover_playbook::modules::{
 #[doc(hidden)] // internal
 pub use etcd_health::note_probe;
 pub use etcd_snapshot::snapshot_of_aside;
-pub use restore_files::kept_files_that_differ;
+pub use restore_files::{kept_files_that_differ, saved_files_that_differ};
 pub use salvage::FINGERPRINT;

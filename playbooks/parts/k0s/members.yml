@@ -25,6 +25,7 @@
       etcd_snapshot:
         source: file
         src: "{{ cluster.etcd.embedded.snapshot }}"
+        revision: "{{ cluster.etcd.embedded.revision | default(omit) }}"
       timeout: 1800
       when: cluster.etcd.embedded.snapshot is not none
 
@@ -43,7 +44,8 @@
 - name: Back up k0s, then remove members that are lost
   hosts: >-
     {{ [cluster.etcd.coordinator]
-       if cluster.distribution == 'k0s' and cluster.etcd.action in ['repair', 'remove'] and cluster.etcd.coordinator else [] }}
+       if cluster.distribution == 'k0s' and cluster.etcd.coordinator
+       and (cluster.etcd.action in ['repair', 'remove'] or (cluster.etcd.action == 'restore' and cluster.etcd.quorum.present)) else [] }}
   gather_facts: false
   become: true
   any_errors_fatal: true
@@ -61,6 +63,8 @@
     - name: Save etcd, certificates and configuration
       command: k0s backup --save-path /var/lib/rrecover/{{ run_id }}
       timeout: 1800
+      # The controller may not work with the data that is replaced. A restore also keeps the data directory.
+      ignore_errors: "{{ cluster.etcd.action == 'restore' }}"
 
     # A member that has only just come makes etcd refuse that for some seconds.
     - name: Remove members that are lost

@@ -17,18 +17,13 @@
       failed_when: health.status | default(-1) == 200
       when: not cluster.etcd.quorum.present
 
-    - name: Create a directory for the snapshot
-      file:
-        path: /var/lib/rrecover/{{ run_id }}
-        state: directory
-        mode: "0700"
-      when: cluster.etcd.embedded.snapshot is not none
-
     - name: Upload the snapshot
-      copy:
-        src: "{{ cluster.etcd.embedded.snapshot | default('', true) | realpath }}"
-        dest: /var/lib/rrecover/{{ run_id }}/etcd-snapshot-given.db
-        mode: "0600"
+      etcd_snapshot:
+        source: file
+        src: "{{ cluster.etcd.embedded.snapshot }}"
+        revision: "{{ cluster.etcd.embedded.revision | default(omit) }}"
+        # A copied database has no digest: that was agreed to.
+        skip_hash_check: true
       timeout: 1800
       when: cluster.etcd.embedded.snapshot is not none
 
@@ -36,7 +31,8 @@
 - name: Back up the embedded etcd first
   hosts: >-
     {{ [cluster.etcd.coordinator]
-       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and not cluster.etcd.embedded.reset
+       if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded
+       and (cluster.etcd.quorum.present or not cluster.etcd.embedded.reset)
        and cluster.etcd.embedded.completes_reset is undefined else [] }}
   gather_facts: false
   become: true
@@ -50,10 +46,10 @@
       service:
         name: "{{ etcd_unit }}"
         state: started
-      when: cluster.distribution == 'rke2'
+      when: cluster.distribution == 'rke2' and not cluster.etcd.embedded.reset
       timeout: 1500
 
-    # The command reads the server's configuration file, but not its unit.
+    # The command reads the server's default configuration file, but not its unit.
     - name: Save a snapshot
       command: >-
         {{ etcd_unit | default('k3s') | regex_replace('-server$', '') }} etcd-snapshot save --name rrecover-{{ run_id }}
@@ -61,6 +57,8 @@
       environment:
         PATH: /usr/local/bin:/usr/bin:/bin:/opt/bin:/opt/rke2/bin
       timeout: 1800
+      # The server may not work with the data that is replaced. A reset also keeps the data directory.
+      ignore_errors: "{{ cluster.etcd.embedded.reset is not none }}"
 
 # Old members would go on beside a new cluster. Workloads keep running. One that leaves is stopped after its member is
 # removed: of two, the other alone would have no quorum to do that.
@@ -129,9 +127,7 @@
         snapshot: "{{ '/var/lib/rrecover/' ~ run_id ~ '/etcd-snapshot-given.db' if cluster.etcd.embedded.snapshot else '' }}"
       timeout: 2700
       destructive: true
-      undo: >-
-        systemctl stop {{ cluster.layout[inventory_hostname].unit }}, put `db/etcd.rrecover-<run>` back as `db/etcd`, then
-        start it
+      undo: rrecover undo
 
     # It says that it has started once its API server is ready.
     - name: Start the server
@@ -209,7 +205,8 @@
         systemctl daemon-reload
       vars: {rr_detail: true}
 
-# The server removes the member of a node that is deleted.
+# The servers remove the member of a node that has their annotation, or that is deleted. A node whose containers may still
+# run is deleted later.
 - name: Remove members that are lost
   hosts: "{{ [cluster.etcd.coordinator] if cluster.distribution in ['k3s', 'rke2'] and cluster.etcd.embedded and cluster.etcd.dead else [] }}"
   gather_facts: false
@@ -218,22 +215,43 @@
   vars:
     rr_about: etcd.dead
     rr_phase: Remove etcd members
-    state_dir: "{{ cluster.layout[inventory_hostname].data_dir | dirname | dirname | dirname }}"
-    kubectl: >-
-      {{ 'k3s kubectl' if etcd_unit | default('k3s') == 'k3s'
-         else (state_dir ~ '/bin/kubectl') | quote ~ ' --kubeconfig ' ~ (state_dir ~ '/server/cred/admin.kubeconfig') | quote }}
+    prefix: etcd.{{ cluster.distribution }}.cattle.io
+    leaving: >-
+      {{ cluster.kube.remove | selectattr('registered') | selectattr('host', 'in', cluster.etcd.retire)
+         | selectattr('host', 'in', cluster.etcd.dead | map(attribute='host') | list) | list }}
   tasks:
+    - name: Ask for the removal of its member
+      kube_node:
+        name: "{{ item.node }}"
+        state: present
+        annotations: "{{ {prefix ~ '/remove': 'true'} }}"
+      loop: "{{ leaving }}"
+      loop_control:
+        label: "{{ item.node }}"
+      destructive: true
+      undo: none; its server joins again when it starts without data
+
+    - name: Wait until the member is removed
+      kube_node:
+        name: "{{ item.node }}"
+        state: looked_up
+      loop: "{{ leaving }}"
+      loop_control:
+        label: "{{ item.node }}"
+      register: asked
+      until: prefix ~ '/removed-node-name' in asked.annotations | default({})
+      retries: 90
+      delay: 2
+      when: not ansible_check_mode
+
     # A member is called as its node, with some digits behind it.
     - name: Delete its node
-      command: "{{ kubectl }} delete node --ignore-not-found {{ item.name | regex_replace('-[^-]+$', '') }}"
-      environment:
-        PATH: /usr/local/bin:/usr/bin:/bin:/opt/bin:/opt/rke2/bin
-      loop: "{{ cluster.etcd.dead }}"
+      kube_node:
+        name: "{{ item.name | regex_replace('-[^-]+$', '') }}"
+        state: absent
+      loop: "{{ cluster.etcd.dead | rejectattr('host', 'in', leaving | map(attribute='host') | list) | list }}"
       loop_control:
         label: "{{ item.name }}"
-      register: deleted
-      until: deleted is success
-      retries: 5
       timeout: 300
       destructive: true
       undo: none; its server joins again when it starts without data
@@ -257,12 +275,13 @@
     state_dir: "{{ near_data | dirname | dirname | dirname }}"
     # As long as it is there, the host has only a part of the configuration.
     mark: /var/lib/rrecover/installing
+    config: "{{ cluster.etcd.embedded.config | default('/etc/rancher/' ~ server ~ '/config.yaml') }}"
   tasks:
     # A package of RKE2 brings a unit and no configuration. With its defaults, it would replace the cluster's network plugin.
     - name: Check whether it has a server
       shell: |
         systemctl cat {{ unit }} >/dev/null && [ ! -e {{ mark }} ] || exit 1
-        [ {{ server }} = k3s ] || [ -d {{ own_data | dirname | dirname }}/tls ] || ls /etc/rancher/{{ server }}/config.yaml*
+        [ {{ server }} = k3s ] || [ -d {{ own_data | dirname | dirname }}/tls ] || ls {{ config | quote }}*
       register: service
       failed_when: false
       changed_when: false
@@ -275,18 +294,18 @@
         - name: List the files of the server that it joins
           shell: |
             property() { systemctl show {{ unit }} --property="$1" | sed -n "s/^$1=//p"; }
-            config=/etc/rancher/{{ server }}
+            config={{ config | quote }}
             {
               property FragmentPath
               property DropInPaths | tr ' ' '\n'
               property EnvironmentFiles | sed 's/ (.*//'
-              find -L $config -type f ! -name {{ server }}.yaml
+              find -L /etc/rancher/{{ server }} "$config" "$config.d" -type f ! -name {{ server }}.yaml
               echo {{ state_dir }}/server/token
               find -L {{ state_dir }}/agent/images {{ state_dir }}/agent/etc/containerd/*.tmpl -type f
               PATH=$PATH:/usr/local/bin:/opt/rke2/bin command -v {{ server }}-killall.sh
               grep -ls -e vm.panic_on_oom -e kernel.panic_on_oops /etc/sysctl.d/*.conf
               # The binary, and the files that its arguments and its configuration name.
-              { property ExecStart; cat $config/config.yaml $config/config.yaml.d/* $config/registries.yaml; } |
+              { property ExecStart; cat "$config" "$config".d/* /etc/rancher/{{ server }}/registries.yaml; } |
                 grep -oE "(^|[ =\"'[])/[^] \"',;]+" | sed 's,^[^/],,' | grep -Ev -e '^{{ state_dir }}/server/(db|tls|cred|logs)/' -e /{{ server }}.yaml
             } 2>/dev/null | sort -u | while IFS= read -r path; do
               case $path in /run/* | /proc/* | /var/log/* | *.log | /etc/resolv.conf | /etc/hosts) continue ;; esac
@@ -310,7 +329,7 @@
         - name: Set its own address and name
           shell: |
             set -e
-            for file in {{ listed.stdout_lines | select('search', '/config.yaml|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
+            for file in {{ listed.stdout_lines | select('search', '^' ~ config | regex_escape ~ '|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
               sed -i -E -e 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' \
                 -e "/--node-name' *.\$/{n;s/'[^']*'/'{{ inventory_hostname | lower }}'/;}" \
                 -e "s/((node-name|_NODE_NAME)[\"']?[:= ] *[\"']?)[A-Za-z0-9.-]+/\1{{ inventory_hostname | lower }}/" "$file"

@@ -134,8 +134,15 @@ impl Writer<'_> {
             let status = session.observe(&pool, &wanted).await?;
             let archive = Archive { store: &self.store, id: &id, recipients: &self.recipients };
             let hosts = session.probe_hosts(&wanted)?;
-            let creator =
-                BackupCreator { archive, pool: &pool, hosts, status: &status, console: screen };
+            let replaces_cluster = session.names_other_cluster(self.store.cluster());
+            let creator = BackupCreator {
+                archive,
+                pool: &pool,
+                hosts,
+                status: &status,
+                console: screen,
+                replaces_cluster,
+            };
             let manifest = creator.take(self.tags, &wanted).await?;
             creator.archive.finish(&manifest, &self.key).await?;
             screen.result(&summary(&manifest, &self.store));

@@ -145,7 +145,8 @@ async fn diagnose(
     let conclusion = conclude(&wanted, &status, &diagnosis);
     let mut not_checked = session.not_read();
     let part = not_probed(&wanted, &status, kubernetes.is_some());
-    let unknown = part.as_ref().and_then(|it| Warning::NOT_CHECKED.raise(&wanted.acknowledged, it));
+    let unknown =
+        part.as_ref().and_then(|it| Warning::NOT_CHECKED.raise(&wanted.consent.acknowledged, it));
     let has_unknown_part = unknown.is_some();
     not_checked.extend(unknown.or(part));
     not_checked.extend(survey.clone().and_then(Result::err));
@@ -284,6 +285,11 @@ fn not_probed(
 ) -> Option<String> {
     if let Some((_, Datastore::External(name))) = status.other_datastore() {
         return Some(format!("the datastore ({name})"));
+    }
+    if let Some((host, Datastore::Sqlite { path, is_lost: false })) = status.other_datastore()
+        && status.hosts[host].server().is_some_and(|it| it.integrity.is_none())
+    {
+        return Some(format!("the pages of {path} (no copy of at most 512 MiB could be made)"));
     }
     let found = Some(Distribution::detect(wanted, status));
     let other = found.filter(|it| !has_kubernetes && *it != Distribution::default())?;

@@ -39,7 +39,7 @@ fn no_site_raises_a_false_alarm_or_gets_a_repair() {
             .contains_key("/etc/kubernetes/enc/keys.yaml")
         {
             assert!(judge(&wanted, &status).unwrap().next.ends_with("[upgrade-drops-settings]"));
-            wanted.acknowledged.push("upgrade-drops-settings".into());
+            wanted.consent.acknowledged.push("upgrade-drops-settings".into());
         }
         let (etcd, kubernetes) = (assess(&wanted, &status), judge(&wanted, &status).unwrap());
         assert_eq!(

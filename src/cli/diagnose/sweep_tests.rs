@@ -5,6 +5,7 @@ use super::repair_tests::Scene;
 use indexmap::IndexMap;
 use rrecover_inventory::wanted::wanted;
 use rrecover_model::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{Action, Severity, WantedCluster};
 use rrecover_model::status::{ClusterStatus, StoredMoment};
 use rrecover_model::{assess, decide};
@@ -320,7 +321,7 @@ fn yes_alone_removes_no_flag_that_may_have_run() {
     let Scene { mut wanted, status } = Scene::of("kubelet with an unknown flag");
     let refusal = decide(&wanted, &status).unwrap_err();
     assert!(refusal.way_out[0].contains("-e rr_repair=no-such-flag"), "{refusal:?}");
-    wanted.confirmed_repairs = vec!["no-such-flag".into()];
+    wanted.consent.confirmed_repairs = vec!["no-such-flag".into()];
     assert_eq!(decide(&wanted, &status).unwrap().repairs.len(), 1);
 }
 
@@ -328,7 +329,10 @@ fn yes_alone_removes_no_flag_that_may_have_run() {
 fn a_repair_that_needs_consent_is_refused_by_its_own_rule() {
     let is_flag = |it: &&Judged| it.recording.fault == "kube-scheduler with an unknown flag";
     let Judged { shape, recording, .. } = ALL.iter().find(is_flag).unwrap();
-    let wanted = WantedCluster { unattended: true, ..inventory(shape, &recording.addresses) };
+    let wanted = WantedCluster {
+        consent: Consent { unattended: true, ..Consent::default() },
+        ..inventory(shape, &recording.addresses)
+    };
     assert_eq!(decide(&wanted, &recording.status).unwrap_err().rule, "I-33");
 }
 

@@ -1,4 +1,4 @@
-//! `rrecover runs clean`: lists the files that runs left on hosts, and removes them after confirmation.
+//! `rrecover runs clean`: lists the files that runs left on hosts and on this machine, and removes them after confirmation.
 
 use super::{inventories, times};
 use crate::cli::state::Runs;
@@ -62,7 +62,7 @@ async fn clean(
         screen.talk(&format!("not checked: {reason}"));
     }
     if cleaning.items.is_empty() {
-        return Ok("there is nothing to remove on the hosts".to_owned());
+        return Ok("there is nothing to remove".to_owned());
     }
     screen.page(&listed(&cleaning));
     let (count, all) = (cleaning.removable().count(), cleaning.items.len());
@@ -75,7 +75,7 @@ async fn clean(
         return Err(obstacle);
     }
     if !args.yes {
-        let loss = "Afterwards, `rrecover undo` can restore only this machine's snapshots, and no replaced files.";
+        let loss = "Afterwards, `rrecover undo` cannot restore the data and files of those runs.";
         Cleaning::confirm(
             &screen,
             vec![session.about_cluster(&format!("Remove {what}?")), loss.to_owned()],

@@ -35,7 +35,11 @@ async fn a_server_leaves_while_the_other_is_stopped(lab: &Rehearsal) {
     lab.exec("node1", &format!("{KUBECTL} {workload}")).await.unwrap();
     until(lab, "node1", &format!("{KUBECTL} get pod workload | grep Running")).await;
     lab.exec("node1", "systemctl stop rke2-server").await.unwrap();
-    lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node2"]).exits(0).says("VERIFIED");
+    let removed =
+        lab.rrecover(&["play", "remove-node", "--yes", "-v", "-e", "node=node2"]).exits(0);
+    removed.says("drained, moved default/workload").says("VERIFIED");
     assert_eq!(lab.members("node1").await.len(), 1);
-    lab.exec("node2", &format!("{NO_PODS} && pgrep -x -r R,S,D pause")).await.unwrap();
+    lab.exec("node2", &format!("{NO_PODS} && ! pgrep -x -r R,S,D pause")).await.unwrap();
+    let left = lab.exec("node1", &format!("{KUBECTL} get nodes,pods -o name")).await.unwrap();
+    assert_eq!(left, "node/node1\n");
 }

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Defines `client`, which runs kubectl on a control plane. The caller sets limit and the layout's variables.
 : inputs "${api_host-} ${api_port-} ${bin_dir-} ${kubeconfig-} ${limit-} ${old_client-} ${other_kubeconfig-}"
-: inputs "${own_kubeconfig-}"
+: inputs "${kubectl-} ${own_kubeconfig-}"
 
 unset KUBECONFIG
 # The operator's kuberc preferences must not change the meaning of these commands.
@@ -13,7 +13,8 @@ export GOGC=400
 kubeconfig=${own_kubeconfig:-$kubeconfig}
 [ -e "$kubeconfig" ] || [ ! -e "${other_kubeconfig-}" ] || kubeconfig=$other_kubeconfig
 
-command -v kubectl >/dev/null 2>&1 || {
+kubectl=${kubectl:-kubectl}
+command -v "${kubectl%% *}" >/dev/null 2>&1 || {
 	echo "rrecover: there is no kubectl in $bin_dir, nor in PATH" >&2
 	exit 1
 }
@@ -28,7 +29,8 @@ tls_server_name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 client() {
 	if [ -n "${old_client-}" ]; then
 		# An old kubectl lacks most of these options. A read-only HOME keeps it from writing files.
-		HOME=/proc timeout "$limit" kubectl --kubeconfig "$kubeconfig" --request-timeout 20s "$@"
+		# shellcheck disable=SC2086 # several words
+		HOME=/proc timeout "$limit" $kubectl --kubeconfig "$kubeconfig" --request-timeout 20s "$@"
 		return
 	fi
 	timeout "$limit" kubectl --kubeconfig "$kubeconfig" --server "https://$api_host:$api_port" \

@@ -17,11 +17,11 @@ pub use pod::{Pod, labels};
 use crate::etcdctl;
 use crate::kube_layout::kube_script;
 use jiff::Timestamp;
-use rrecover_model::distribution::shell;
+use rrecover_model::distribution::{Distribution, shell};
 use rrecover_playbook::modules::args::wrong;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
-use rrecover_probe::REQUEST;
+use rrecover_probe::{REQUEST, server_layout};
 use rrecover_ssh::{Input, Output, quote};
 use serde_json::Value;
 use std::time::Duration;
@@ -31,6 +31,11 @@ pub const CLIENT: &str = include_str!("client.sh");
 
 /// Lets the host's distribution choose another kubeconfig.
 const ADAPT: &str = "config=${kubeconfig%/*}\nadapt_kubernetes\n";
+
+/// Chooses the kubectl and the kubeconfig of a server that runs the whole control plane.
+const OF_SERVER: &str = "locate_server \"$server_unit\" || :
+own_kubeconfig=$server_kubeconfig kubectl=$server_kubectl old_client=yes
+";
 
 /// The path of a cluster administrator's kubeconfig.
 pub const KUBECONFIG: Parameter = Parameter::optional("kubeconfig");
@@ -65,7 +70,15 @@ pub struct Seen {
 impl<'a> Kubectl<'a> {
     /// Creates a client from the task's arguments and the host's layout.
     pub async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        Ok(Self { context, client: kube_script(context, args).await? })
+        let client = kube_script(context, args).await?;
+        let unit = etcdctl::paths(context, args).map_or_default(|paths| paths.unit);
+        let is_server =
+            Distribution::find(|it| it.server.as_ref().is_some_and(|it| it.unit == unit));
+        let client = match is_server {
+            Some(_) => client.set("server_unit", &unit).then(&server_layout()).then(OF_SERVER),
+            None => client,
+        };
+        Ok(Self { context, client })
     }
 
     /// Returns a script in which `body` can call the shell function `client`. Each call may take `limit`.

@@ -96,10 +96,11 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
         let mut fault = known_errors::damaged_file("admin.conf on WHO is damaged", path, damage);
         if damage == MISSING && kube.layout.kubeconfig.is_found() {
             was_lost(node, path).then_some(())?;
-            fault.evidence = vec![
-                Warning::ADMIN_CONF
-                    .raise(&node.host.cluster.wanted.acknowledged, &fault.evidence.concat())?,
-            ];
+            fault.evidence =
+                vec![Warning::ADMIN_CONF.raise(
+                    &node.host.cluster.wanted.consent.acknowledged,
+                    &fault.evidence.concat(),
+                )?];
         }
         Some(fault)
     });
@@ -284,7 +285,7 @@ pub(super) fn role(node: &Node<'_>) -> Option<State> {
     let object = node.object.filter(|it| is_marked && !it.control_plane)?;
     let remedy = on_hosts("mark the node", "kubeadm init phase mark-control-plane");
     let seen = format!("node `{}` lacks the role of a control plane", object.name);
-    let seen = Warning::ROLE.raise(&node.host.cluster.wanted.acknowledged, &seen)?;
+    let seen = Warning::ROLE.raise(&node.host.cluster.wanted.consent.acknowledged, &seen)?;
     node.host
         .wanted?
         .control_plane

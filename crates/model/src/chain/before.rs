@@ -101,7 +101,9 @@ impl Before {
             if !changes.is_empty() {
                 findings
                     .push(format!("{pod} on {host} does not run what it ran before: {changes}"));
-            } else if !is_applied && wanted.repaired.iter().any(|repair| repair.host == *host) {
+            } else if !is_applied
+                && wanted.progress.repaired.iter().any(|repair| repair.host == *host)
+            {
                 findings.push(format!("{pod} on {host} does not run its manifest"));
             }
         });

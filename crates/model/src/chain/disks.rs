@@ -41,8 +41,10 @@ pub(crate) fn unmounted(
     };
     let (point, file) =
         host.facts().flat_map(|it| &it.unmounted).find(|(point, _)| is_used(point))?;
-    let seen = Warning::UNMOUNTED
-        .raise(&wanted.acknowledged, &format!("{point} is in {file}, but is not mounted"))?;
+    let seen = Warning::UNMOUNTED.raise(
+        &wanted.consent.acknowledged,
+        &format!("{point} is in {file}, but is not mounted"),
+    )?;
     let remedy = format!(
         "attach the disk for {point} on {name}, and reboot; only if it is gone for good, take it out of {file}"
     );
@@ -102,7 +104,7 @@ pub(crate) fn slow(view: &EtcdView<'_>) -> Option<Remedy> {
     let advice =
         format!("give etcd on {} a faster disk, or one that nothing else writes to", names(&slow));
     Warning::SLOW_DISK
-        .raise(&view.wanted.acknowledged, &advice)
+        .raise(&view.wanted.consent.acknowledged, &advice)
         .filter(|_| !slow.is_empty())
         .map(Remedy::from)
 }

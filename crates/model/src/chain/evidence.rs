@@ -100,7 +100,7 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
     let is_suspect = match own[..] {
         // While a run restores etcd or adds members, pods exit without any fault of their manifests.
         [only] => {
-            (wanted.baseline.is_none() || !wanted.repaired.is_empty())
+            (wanted.progress.baseline.is_none() || !wanted.progress.repaired.is_empty())
                 && super::pods::error(node, pod).is_some()
                 && last.as_ref().is_none_or(|last| last.spec.settings() != only.settings())
         }

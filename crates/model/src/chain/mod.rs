@@ -46,6 +46,7 @@ pub use self::finding::Link;
 pub use self::progress::{SERVER_START, is_settling, is_starting, is_stuck};
 pub(super) use self::progress::{cannot_start, repairs, unrepaired};
 pub(super) use self::repair::confirming;
+pub use self::repair::{FileObjection, objections_to_files};
 pub(super) use self::summary::does_not_work;
 pub use self::summary::{Cause, Conclusion, conclude};
 pub use self::summary::{judge, maybe_off};
@@ -183,7 +184,8 @@ impl<'a> Host<'a> {
 
     /// Whether the run has repaired this file. A process's last error may then be from before the repair.
     fn was_changed(&self, path: &str) -> bool {
-        let mut own = self.cluster.wanted.repaired.iter().filter(|tried| tried.host == self.name);
+        let mut own =
+            self.cluster.wanted.progress.repaired.iter().filter(|tried| tried.host == self.name);
         own.any(|tried| tried.fix.path().is_some_and(|it| it == path))
     }
 

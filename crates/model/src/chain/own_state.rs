@@ -122,7 +122,7 @@ const DATABASE_WORDS: [&str; 3] = ["snapshot", "database", "bucket"];
 /// Returns containerd's damaged database, unless this run has moved it aside.
 pub(super) fn runtime_database<'a>(host: &Host<'a>) -> Option<&'a RuntimeDatabase> {
     let kube = host.status?.kube()?;
-    let (facts, mut repaired) = (&*kube.facts, host.cluster.wanted.repaired.iter());
+    let (facts, mut repaired) = (&*kube.facts, host.cluster.wanted.progress.repaired.iter());
     let was_cleared = repaired
         .any(|it| it.host == host.name && matches!(it.fix, RepairAction::ClearRuntime { .. }));
     let is_about_it = |error: &String| {

@@ -29,9 +29,10 @@ pub(crate) fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
 
 /// Whether the run has repaired the host of this fault. What the operator has chosen, and not confirmed, does not count.
 fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
-    let is_left = |it: &HostRepair| it.is_choice && !it.is_confirmed(&wanted.confirmed_repairs);
+    let is_left =
+        |it: &HostRepair| it.is_choice && !it.is_confirmed(&wanted.consent.confirmed_repairs);
     !broken.fault.repairs.iter().any(is_left)
-        && wanted.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
+        && wanted.progress.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
 }
 
 /// Whether what was just repaired may still be starting, and no further repair is certain to be needed.
@@ -65,11 +66,18 @@ pub fn is_settling(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
     };
     let is_due = |broken: &Broken| {
         was_repaired(wanted, broken)
-            && broken.fault.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs))
+            && broken
+                .fault
+                .repairs
+                .iter()
+                .any(|it| it.is_confirmed(&wanted.consent.confirmed_repairs))
     };
     // A host that was reset starts nothing until it joins.
-    let was_reset =
-        wanted.repaired.last().is_some_and(|it| matches!(it.fix, RepairAction::Reset { .. }));
+    let was_reset = wanted
+        .progress
+        .repaired
+        .last()
+        .is_some_and(|it| matches!(it.fix, RepairAction::Reset { .. }));
     !was_reset && chain.causes().any(may_heal) && !chain.causes().any(is_due)
 }
 
@@ -105,7 +113,10 @@ pub fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
         let node = cause.host.as_ref().and_then(|host| hosts.get(host)?.node());
         node.is_some_and(|node| stays_broken(&node, cause))
     };
-    if wanted.repaired.is_empty() && wanted.started.is_empty() && down.clone().any(stays) {
+    if wanted.progress.repaired.is_empty()
+        && wanted.progress.started.is_empty()
+        && down.clone().any(stays)
+    {
         return true;
     }
     let mut causes = down.filter_map(|it| chain.broken.get(it.cause?));

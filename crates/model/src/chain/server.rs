@@ -188,5 +188,5 @@ pub(super) fn started_empty(cluster: &KubeView<'_>, kube: &KubeHost) -> Option<S
     let seen = format!(
         "the credentials in {root} are from {born}, but the objects in {datastore} only from {created}"
     );
-    Warning::STARTED_EMPTY.raise(&cluster.wanted.acknowledged, &seen)
+    Warning::STARTED_EMPTY.raise(&cluster.wanted.consent.acknowledged, &seen)
 }

@@ -7,8 +7,9 @@ use crate::decision::{Action, JoiningMember};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::kube::decision::{ApiServer, KubeDecision, Moved};
 use crate::kube_view::KubeView;
+use crate::kube_view::endpoint::Client;
 use crate::status::{HostStatus, Reach};
-use crate::url;
+use crate::url::{self, host_of, is_local};
 use indexmap::{IndexMap, IndexSet};
 use std::net::IpAddr;
 
@@ -25,12 +26,28 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         return Ok(DecisionBuilder::new(Action::Nothing));
     }
     possible(view, &addresses)?;
+    let kube_view = KubeView::new(view.wanted, view.status);
+    let is_used = |client: &Client<'_>| {
+        is_local(client.server) || addresses.contains_key(host_of(client.server))
+    };
+    if kube_view.clients().iter().any(is_used) {
+        super::unseen_nodes::refuse_unlisted(
+            &kube_view,
+            "would keep the old addresses of the API servers",
+        )?;
+    }
     draft.action = Action::Follow;
     draft.etcd.readdress.clear();
     draft.confirm.push(
         "etcd and the control plane restart on each host that moves, one host after the other"
             .into(),
     );
+    if !view.wanted.nodes.is_empty() {
+        draft.confirm.push(
+            "ConfigMaps and workloads in all namespaces that name an old address as their API server get the new one, which restarts their pods"
+                .into(),
+        );
+    }
     let voters: Vec<&EtcdNode<'_>> = view.voters().collect();
     draft.etcd.coordinator = names::coordinator(view, &voters);
     for member in &mut draft.etcd.promised {
@@ -110,7 +127,7 @@ fn bring_back(view: &EtcdView<'_>) -> Option<DecisionBuilder> {
     let members = view.members().filter(|node| node.reached()).filter_map(|node| node.host);
     draft.etcd.start = members.map(str::to_owned).collect();
     if outdated(view).is_empty()
-        || draft.etcd.start.iter().any(|host| view.wanted.started.contains(host))
+        || draft.etcd.start.iter().any(|host| view.wanted.progress.started.contains(host))
     {
         return None;
     }

@@ -10,6 +10,7 @@ use super::{
     unsafe_settings,
 };
 use crate::chain::obstacles;
+use crate::decision::Consent;
 use crate::decision::{Action, MemberVerdict, Remedy, WantedCluster};
 use crate::distribution::Topic;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
@@ -30,10 +31,13 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
         snapshot: None,
         backup: None,
         limit: None,
-        restore_from: None,
-        unattended: false,
         // No recommended command sets `trust_declared`.
-        trust_declared: false,
+        consent: Consent {
+            restore_from: None,
+            unattended: false,
+            trust_declared: false,
+            ..view.wanted.consent.clone()
+        },
         ..view.wanted.clone()
     };
     let view = EtcdView::new(&wanted, view.status);

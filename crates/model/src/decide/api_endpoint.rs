@@ -2,17 +2,17 @@
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::endpoints::kube;
-use crate::decision::{Action, Remedy, WantedNode};
+use super::unseen_nodes;
+use crate::decision::{Action, WantedNode};
 use crate::etcd_view::EtcdView;
 use crate::kube::decision::KubeDecision;
 use crate::kube_view::KubeView;
 use crate::kube_view::endpoint::{Client, Route, server_of};
 use crate::url::{host_of, is_local};
-use crate::warning::Warning;
 use crate::words::listed;
 
 /// Whether rrecover, and not an installer or operator, configures the nodes.
-fn manages_nodes(view: &EtcdView<'_>) -> bool {
+pub(super) fn manages_nodes(view: &EtcdView<'_>) -> bool {
     !view.operated() && !view.strategy().installs_nodes
 }
 
@@ -111,7 +111,7 @@ pub(super) fn complete(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outco
         witness.server.clone_into(&mut plan.endpoint.shared);
     }
     keep_a_route(&kube_view, &clients, &plan, &mut draft)?;
-    unseen_clients(&kube_view, &clients, &plan, &mut draft)?;
+    unseen_nodes::of_leaving(&kube_view, &clients, &plan, &mut draft)?;
     draft.warnings.extend(
         clients
             .iter()
@@ -132,7 +132,32 @@ pub(super) fn complete(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outco
             listed(&excluded, "and")
         ));
     }
+    announce_objects(&plan, &mut draft);
+    note_working(&kube_view, &mut plan);
     Ok(DecisionBuilder { kube: Some(plan), ..draft })
+}
+
+/// Says that applications' objects are changed too, which the plan cannot list.
+fn announce_objects(plan: &KubeDecision, draft: &mut DecisionBuilder) {
+    let lost = plan.lost();
+    if lost.is_empty() || plan.control_plane.is_empty() {
+        return;
+    }
+    let text = format!(
+        "ConfigMaps and workloads in all namespaces that use the API at {} are changed, and their pods restart",
+        listed(&lost, "or")
+    );
+    if draft.confirm.is_empty() { draft.warn(text) } else { draft.confirm.push(text) }
+}
+
+/// Notes the clients that work now. In a recovery, their API server is gone already.
+fn note_working(kube_view: &KubeView<'_>, plan: &mut KubeDecision) {
+    let is_planned = !plan.remove.is_empty() || !plan.endpoint.former.is_empty();
+    let has_server = plan.remove.iter().all(|it| it.online);
+    let nodes = kube_view.wanted.nodes.iter().filter(|it| plan.endpoint.clients.contains(&it.host));
+    let named = nodes.map(|it| (it.host.clone(), kube_view.name(it)));
+    plan.endpoint.working =
+        named.filter(|(_, node)| is_planned && has_server && kube_view.is_ready(node)).collect();
 }
 
 /// Lets the joining control planes take part in the endpoint.
@@ -237,83 +262,6 @@ fn keep_a_route(
     Ok(())
 }
 
-/// Names the clients of a leaving control plane that the run cannot change.
-///
-/// # Errors
-/// The host is the cluster's endpoint, and a ready node that may use it cannot be probed.
-fn unseen_clients(
-    kube_view: &KubeView<'_>,
-    clients: &[Client<'_>],
-    plan: &KubeDecision,
-    draft: &mut DecisionBuilder,
-) -> Result<(), RefusalBuilder> {
-    let configured = plan
-        .coordinator
-        .as_ref()
-        .and_then(|host| kube(kube_view.status, host)?.facts.endpoint.configured.as_ref());
-    let is_endpoint = configured.is_some_and(|it| plan.gone.contains(it)) && are_direct(clients);
-    if plan.remove.iter().all(|it| !it.control_plane)
-        || (plan.endpoint.clients.is_empty() && !is_endpoint)
-    {
-        return Ok(());
-    }
-    let removed: Vec<String> = plan.remove.iter().map(|it| it.host.clone()).collect();
-    let (gone, successor) = (listed(&plan.gone, "or"), &plan.endpoint.successor);
-    let unseen = unseen(kube_view, &removed);
-    if is_endpoint {
-        refuse_unseen(kube_view, &unseen, &gone)?;
-    }
-    let nodes = if unseen.is_empty() {
-        String::new()
-    } else {
-        format!("on {}, and ", listed(&unseen, "and"))
-    };
-    draft.warn(format!("kubeconfigs {nodes}outside the cluster are not changed: point those that use {gone} at {successor}"));
-    Ok(())
-}
-
-/// Refuses, before its successor joins, the replacement of the only control plane that would be refused afterwards.
-///
-/// # Errors
-/// A ready node cannot be probed.
-pub(super) fn before_handover(view: &EtcdView<'_>, old: &[String]) -> Result<(), RefusalBuilder> {
-    let kube_view = KubeView::new(view.wanted, view.status);
-    if manages_nodes(view) && are_direct(&kube_view.clients()) {
-        refuse_unseen(&kube_view, &unseen(&kube_view, old), &listed(old, "or"))?;
-    }
-    Ok(())
-}
-
-/// Whether no kubelet has a shared endpoint or a proxy, so that those that cannot be probed likely have none either.
-fn are_direct(clients: &[Client<'_>]) -> bool {
-    clients.iter().all(|it| matches!(it.route, Route::Direct(_)))
-}
-
-/// The nodes that stay, and whose kubeconfig the run can neither read nor change.
-fn unseen(kube_view: &KubeView<'_>, removed: &[String]) -> Vec<String> {
-    let is_unseen = |it: &&WantedNode| {
-        kube(kube_view.status, &it.host).is_none() && !removed.contains(&it.host)
-    };
-    let unseen = kube_view.wanted.nodes.iter().filter(is_unseen).map(|it| it.node.clone());
-    unseen.chain(kube_view.unlisted().map(|it| it.node)).collect()
-}
-
-/// Refuses to take `gone` from those of the `unseen` nodes that are ready, unless that is acknowledged.
-fn refuse_unseen(
-    kube_view: &KubeView<'_>,
-    unseen: &[String],
-    gone: &str,
-) -> Result<(), RefusalBuilder> {
-    let ready: Vec<String> = unseen.iter().filter(|it| kube_view.is_ready(it)).cloned().collect();
-    let reason =
-        format!("{} cannot be probed, and may reach the API only at {gone}", listed(&ready, "and"));
-    let raised = Warning::UNLISTED.raise(&kube_view.wanted.acknowledged, &reason);
-    let Some(reason) = raised.filter(|_| !ready.is_empty()) else { return Ok(()) };
-    Err(RefusalBuilder::new("P25", reason)
-        .remedy("put each node into the inventory, with SSH access, so that the run changes its kubeconfig")
-        .remedy(Remedy::from("or go on without them, and change their kubeconfigs yourself").by("-e rr_acknowledged=unlisted-node")))
-}
-
 /// Says why the run cannot change the API servers behind a client's endpoint; `None` if it can, or need not.
 fn unmanaged(view: &EtcdView<'_>, Client { server, route, .. }: &Client<'_>) -> Option<String> {
     let mut api_servers = view.wanted.nodes.iter().filter_map(|it| it.api_server.as_ref());
@@ -401,7 +349,8 @@ pub(super) fn change(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome
     former.retain(|it| it != endpoint && it.contains(':'));
     former.sort();
     former.dedup();
-    plan.endpoint.clients = nodes.iter().map(|(host, _)| (*host).clone()).collect();
+    // The first one shows whether the endpoint works, and control planes may not use it.
+    plan.endpoint.clients = nodes.iter().rev().map(|(host, _)| (*host).clone()).collect();
     (plan.endpoint.former, plan.endpoint.successor) = (former, endpoint.clone());
     draft.action = Action::Follow;
     draft.confirm.push(format!(

@@ -111,6 +111,7 @@ impl<'a> Cluster<'a> {
                 .remedy("bring these hosts back online, or restore SSH access to them")
                 .remedy("if a host is permanently gone, run `rrecover play remove-node -e node=NAME` and delete it from the inventory"));
         }
+        super::unseen_nodes::refuse_unlisted(&kube_view, "would not get the new CA")?;
         let limit = view.wanted.limit.as_ref();
         if limit.is_some_and(|limit| nodes.iter().any(|(node, _)| !limit.contains(&node.host))) {
             return Err(RefusalBuilder::new(

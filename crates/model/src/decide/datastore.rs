@@ -70,7 +70,13 @@ fn salvaged(view: &EtcdView<'_>) -> Result<Option<DecisionBuilder>, RefusalBuild
     let what = format!("replace {path} with what is salvaged from {}", found.source);
     let fix =
         RepairAction::Database { path, archive: found.snapshot.path.clone(), unit: unit.clone() };
-    if view.wanted.repaired.iter().any(|it| matches!(it.fix, RepairAction::Database { .. })) {
+    if view
+        .wanted
+        .progress
+        .repaired
+        .iter()
+        .any(|it| matches!(it.fix, RepairAction::Database { .. }))
+    {
         return Ok(None);
     }
     salvage::must_be_confirmed(view, host, found)?;
@@ -124,7 +130,7 @@ fn from_backup(
         archive: archive.clone(),
         unit: server.unit.clone(),
     };
-    if wanted.repaired.iter().any(|it| it.fix == fix) {
+    if wanted.progress.repaired.iter().any(|it| it.fix == fix) {
         return Ok(None);
     }
     if wanted.goal != Goal::RollBack && server.damage().is_none() {

@@ -160,7 +160,7 @@ fn confirm_removals(view: &EtcdView<'_>, dead: &[&EtcdNode<'_>], draft: &mut Dec
                 "remove the member {id} of {label}, which the probe found dead: {}",
                 node.reasons.join("; ")
             ));
-        } else if node.healthy() && view.wanted.trust_declared {
+        } else if node.healthy() && view.wanted.consent.trust_declared {
             draft.confirm.push(format!(
                 "remove the member {id} of {label}, which is healthy, but marked broken"
             ));
@@ -295,8 +295,8 @@ pub(super) fn is_converged(view: &EtcdView<'_>, promised: &[JoiningMember]) -> b
 /// performed the most recent restore on the hosts. Otherwise, that restore is from an earlier rollback.
 pub(super) fn finishes(view: &EtcdView<'_>) -> bool {
     let restored_by = newest_restore(view.status).map(|run| run.trim_end_matches("-alone"));
-    let interrupted = view.wanted.interrupted_run.as_deref();
-    view.wanted.resumes
+    let interrupted = view.wanted.progress.interrupted_run.as_deref();
+    view.wanted.progress.resumes
         && (view.wanted.goal != Goal::RollBack
             || (interrupted.is_some() && interrupted == restored_by))
 }

@@ -23,7 +23,7 @@ pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
     ends.extend(crashing(view));
     let marked = nodes(&|node| node.declared() && node.healthy());
     ends.extend((!marked.is_empty()).then(|| remedy::unmark(view, &marked)));
-    ends.extend(unlisted(view, &nodes(&|node| node.member.is_some() && node.wanted.is_none())));
+    ends.extend(unlisted(view, &nodes(&|_| true)));
     ends.extend(without_ssh(&nodes(&|node| {
         node.wanted.is_some() && node.healthy() && !node.reached()
     })));
@@ -241,7 +241,10 @@ fn too_few(view: &EtcdView<'_>) -> Option<Remedy> {
     )
 }
 
-fn unlisted(view: &EtcdView<'_>, members: &[&EtcdNode<'_>]) -> Option<Remedy> {
+/// Advises adding those of `nodes` to the inventory that are members, and that it lacks.
+pub(super) fn unlisted(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Option<Remedy> {
+    let is_unlisted = |node: &&EtcdNode<'_>| node.member.is_some() && node.wanted.is_none();
+    let members: &[_] = &Vec::from_iter(nodes.iter().copied().filter(is_unlisted));
     let are = are(members.len(), "it is an etcd member", "they are etcd members");
     let (list, group) = (names(members), etcd_group(view, members.first()?));
     Some(format!("add {list} to the group `{group}` in the inventory: {are}").into())

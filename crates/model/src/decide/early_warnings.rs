@@ -14,7 +14,7 @@ use rrecover_base::units::RENEW_BEFORE_SECONDS;
 pub(super) fn soon(view: &EtcdView<'_>) -> Vec<Remedy> {
     let raise = |warning: Warning, remedy: Option<Remedy>| {
         Some(Remedy {
-            what: warning.raise(&view.wanted.acknowledged, &remedy.as_ref()?.what)?,
+            what: warning.raise(&view.wanted.consent.acknowledged, &remedy.as_ref()?.what)?,
             ..remedy?
         })
     };

@@ -4,7 +4,7 @@
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::grow::{self, Base};
 use super::restore_checks::{room, usable_snapshot};
-use super::restore_consent::{confirm, confirm_unseen};
+use super::restore_consent::{confirm, confirm_unseen, highest};
 use super::{dead_members, early_warnings, names as identities, survivor};
 use crate::decision::{Action, EmbeddedEtcd};
 use crate::etcd_view::{EtcdNode, EtcdView};
@@ -53,8 +53,8 @@ fn agents(view: &EtcdView<'_>, draft: &mut DecisionBuilder) -> Vec<String> {
 /// Returns the host that the interrupted run has reset, until this run has repeated the steps that follow a reset. No
 /// probe shows whether they have run, and repeating them does no harm.
 fn interrupted_reset<'p, 'a>(view: &'p EtcdView<'a>) -> Option<&'p EtcdNode<'a>> {
-    let is_due = resets_itself(view) && !view.wanted.has_completed_reset;
-    let run = view.wanted.interrupted_run.as_deref().filter(|_| is_due)?;
+    let is_due = resets_itself(view) && !view.wanted.progress.has_completed_reset;
+    let run = view.wanted.progress.interrupted_run.as_deref().filter(|_| is_due)?;
     view.nodes.iter().find(|node| node.etcd().is_some_and(|etcd| etcd.lineage() == Some(run)))
 }
 
@@ -112,6 +112,7 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     draft.etcd.embedded = Some(EmbeddedEtcd {
         reset: Some(identity.host.clone()),
         snapshot: view.snapshot.map(|snapshot| snapshot.path.clone()),
+        revision: raised_revision(view),
         aside: node
             .etcd()
             .filter(|etcd| view.snapshot.is_none() && !etcd.has_data())
@@ -121,12 +122,29 @@ fn reset(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     });
     confirm(view, node, &survivors, &mut draft);
     confirm_unseen(view, &mut draft);
-    if view.snapshot.is_some() && view.salvaged.is_none() {
-        draft.warn("the server can't raise the revision: afterwards, restart the pods that watch the API, and any agent that the plan doesn't restart (I-13)");
+    if view.snapshot.is_some() && view.wanted.bump_revision == 0 {
+        draft.warn("the revision is not raised: afterwards, restart the pods that watch the API, and any agent that the plan doesn't restart (I-13)");
     }
     let base = Base { kept: vec![identity], version: None, db_bytes: survivor::db_bytes(node) };
     grow::grow(view, &base, &mut draft)?;
     Ok(draft)
+}
+
+/// Returns the revision at which a snapshot is restored. Clients that keep running would miss the changes up to the
+/// revision that they have seen.
+fn raised_revision(view: &EtcdView<'_>) -> Option<i64> {
+    let snapshot = view.snapshot.filter(|_| view.wanted.bump_revision > 0)?;
+    let seen = highest(view).map_or(snapshot.revision, |it| it.max(snapshot.revision));
+    Some(seen.saturating_add_unsigned(view.wanted.bump_revision))
+}
+
+/// Adds the path of the configuration that joining servers get from the coordinator.
+pub(super) fn with_config(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> DecisionBuilder {
+    let coordinator = draft.etcd.coordinator.as_ref().and_then(|it| view.status.hosts.get(it));
+    if let Some(embedded) = draft.etcd.embedded.as_mut().filter(|it| !it.join.is_empty()) {
+        embedded.config = coordinator.and_then(|it| it.server()?.config.clone());
+    }
+    draft
 }
 
 /// Plans to renew certificates by restarting the servers. On startup, a server reissues certificates from its existing

@@ -37,7 +37,7 @@ pub(super) fn restrict(view: &EtcdView<'_>, outcome: Outcome) -> Outcome {
     let (goal, is_served) = (&view.wanted.goal, is_served(view));
     if *goal == Goal::Recover
         && is_served
-        && view.wanted.confirmed_repairs.iter().any(|it| it == CONTROLLERS)
+        && view.wanted.consent.confirmed_repairs.iter().any(|it| it == CONTROLLERS)
     {
         let mut draft = DecisionBuilder::new(Action::Start);
         let others = control_planes(view).filter(|it| *it != host && is_probed(view, it));

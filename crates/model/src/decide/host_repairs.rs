@@ -3,6 +3,7 @@
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use super::embedded::starts_after_reset;
 use crate::chain::{cannot_start, confirming, repairs};
+use crate::decision::RunProgress;
 use crate::decision::{Action, HostRepair, REPAIR, Remedy, RepairAction, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::guard::repair::{Effect, Objection, Start, objections};
@@ -34,10 +35,11 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
             && !starts_later
             && (!is_worker || (action == Some(Action::Nothing) && has_nodes))
     };
-    let is_confirmed = |repair: &HostRepair| repair.is_confirmed(&wanted.confirmed_repairs);
+    let is_confirmed = |repair: &HostRepair| repair.is_confirmed(&wanted.consent.confirmed_repairs);
     // At the prompt, the operator's own decisions get a question of their own, after the other repairs.
-    let is_allowed =
-        |repair: &HostRepair| is_confirmed(repair) || (!wanted.unattended && !repair.is_choice);
+    let is_allowed = |repair: &HostRepair| {
+        is_confirmed(repair) || (!wanted.consent.unattended && !repair.is_choice)
+    };
     let (allowed, withheld): (Vec<_>, Vec<_>) =
         repairs(view).into_iter().filter(is_due).partition(is_allowed);
     if !allowed.is_empty() {
@@ -48,7 +50,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
     } else {
         let others = without(view, &withheld, way).and_then(|draft| on_newest_data(view, draft));
         let has_work = others.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
-        if wanted.unattended || has_work { others } else { Ok(planned(withheld)) }
+        if wanted.consent.unattended || has_work { others } else { Ok(planned(withheld)) }
     }
 }
 
@@ -56,7 +58,7 @@ pub(super) fn first(view: &EtcdView<'_>, way: Outcome) -> Outcome {
 /// repair.
 fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcome {
     let wanted = view.wanted;
-    let confirmed = wanted.confirmed_repairs.iter().map(String::as_str);
+    let confirmed = wanted.consent.confirmed_repairs.iter().map(String::as_str);
     // The advice for a fault never includes the name of a decision.
     let faults =
         withheld.iter().filter(|it| !it.is_choice || withheld.iter().all(|it| it.is_choice));
@@ -76,13 +78,14 @@ fn without(view: &EtcdView<'_>, withheld: &[HostRepair], way: Outcome) -> Outcom
     let goes_on = match draft.action {
         Action::Nothing => {
             let is_running = |it: &HostRepair| it.leaves.is_none() && !it.starts_etcd;
-            let has_acted = !wanted.repaired.is_empty() || !wanted.started.is_empty();
+            let has_acted =
+                !wanted.progress.repaired.is_empty() || !wanted.progress.started.is_empty();
             has_acted && withheld.iter().all(|it| it.is_choice && is_running(it))
         }
         Action::Start => !etcd.start.is_empty() || etcd.completes_reset(),
         _ if etcd.restore.is_some() => {
             wanted.snapshot.is_some()
-                || wanted.restore_from.is_some()
+                || wanted.consent.restore_from.is_some()
                 || withheld.iter().all(|it| !it.starts_etcd)
         }
         _ => {
@@ -119,7 +122,7 @@ fn on_newest_data(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
         };
         let Objection::Choice(path, why) = objections(&effect).pop()? else { return None };
         let option = confirming([&*path].into_iter())
-            .filter(|_| !view.wanted.confirmed_repairs.contains(&path))?;
+            .filter(|_| !view.wanted.consent.confirmed_repairs.contains(&path))?;
         let refusal =
             RefusalBuilder::new("I-33", format!("{name} may have newer data than the plan uses"))
                 .seen([why]);
@@ -141,8 +144,11 @@ fn unless_futile(view: &EtcdView<'_>, draft: DecisionBuilder) -> Outcome {
     if start.is_empty() || !start.iter().all(|host| cannot_start(view, host)) {
         return Ok(draft);
     }
-    let started = [&view.wanted.started[..], start].concat();
-    let wanted = WantedCluster { started, ..view.wanted.clone() };
+    let started = [&view.wanted.progress.started[..], start].concat();
+    let wanted = WantedCluster {
+        progress: RunProgress { started, ..view.wanted.progress.clone() },
+        ..view.wanted.clone()
+    };
     super::recovery::decide(&EtcdView::new(&wanted, view.status)).map(|_| draft)
 }
 

@@ -2,6 +2,7 @@
 
 use super::draft::{LastResort, Outcome, RefusalBuilder};
 use super::recovery;
+use crate::decision::Consent;
 use crate::decision::{Remedy, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::quorum_options::QuorumOptions;
@@ -23,7 +24,7 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
         "only if {list} {are} permanently gone, or certain to stay powered off"
     ));
     let command = format!("-e rr_fence_confirmed={}", hosts.join(","));
-    match what_if(view, |wanted| wanted.fenced = hosts.to_vec()) {
+    match what_if(view, |wanted| wanted.consent.fenced = hosts.to_vec()) {
         Ok(draft) => {
             let loss = draft.etcd.restore.map(|restore| restore.expected_loss);
             way.by(command).losing(loss.unwrap_or_default())
@@ -41,7 +42,7 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {
         // Assume that unreachable hosts are fenced; the real recovery asks the operator about them separately.
-        wanted.fenced.extend(unseen.iter().map(|node| node.label()));
+        wanted.consent.fenced.extend(unseen.iter().map(|node| node.label()));
         for host in &mut wanted.hosts {
             host.declared_broken |= hosts.contains(&host.host);
         }
@@ -62,7 +63,10 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
 
 /// Simulates a recovery with a copy of the desired state that `change` has modified.
 fn what_if(view: &EtcdView<'_>, change: impl FnOnce(&mut WantedCluster)) -> Outcome {
-    let mut wanted = WantedCluster { unattended: false, ..view.wanted.clone() };
+    let mut wanted = WantedCluster {
+        consent: Consent { unattended: false, ..view.wanted.consent.clone() },
+        ..view.wanted.clone()
+    };
     change(&mut wanted);
     recovery::decide(&EtcdView::new(&wanted, view.status))
 }

@@ -59,6 +59,7 @@ mod survivor;
 mod tidy;
 mod unfinished;
 mod unsafe_settings;
+mod unseen_nodes;
 mod upgrade;
 
 #[cfg(test)]
@@ -84,6 +85,7 @@ use super::diagnosis::diagnosis;
 use super::etcd_view::EtcdView;
 use super::goal::{Goal, Removal};
 use super::status::ClusterStatus;
+use crate::decision::Consent;
 use indexmap::IndexMap;
 
 /// Decides what to do, from the desired and the probed state. Pure: it uses no clock, randomness or network.
@@ -146,7 +148,10 @@ pub fn refused_unattended(
     wanted: &WantedCluster,
     status: &ClusterStatus,
 ) -> Option<(String, Vec<Remedy>)> {
-    let mut wanted = WantedCluster { unattended: true, ..wanted.clone() };
+    let mut wanted = WantedCluster {
+        consent: Consent { unattended: true, ..wanted.consent.clone() },
+        ..wanted.clone()
+    };
     if rebuild::superseded(&EtcdView::new(&wanted, status)).is_some() {
         wanted.snapshot = None;
     }
@@ -175,6 +180,7 @@ fn unrestricted(view: &EtcdView<'_>) -> Outcome {
     }
     let outcome = refusal_rules::before(Stage::Goal, view).and_then(|()| toward_goal(view));
     let outcome = outcome.and_then(|draft| api_endpoint::complete(view, draft));
+    let outcome = outcome.map(|draft| embedded::with_config(view, draft));
     restarts::vetted(view, refusal_rules::after(Stage::Decided, view, outcome)?)
 }
 

@@ -4,6 +4,7 @@ use super::draft::RefusalBuilder;
 use crate::chain::unmounted;
 use crate::decision::Remedy;
 use crate::etcd_view::{EtcdView, may_salvage};
+use crate::quorum_options::{has_unread_copy, survivors};
 use crate::status::DataCopy;
 use crate::words::shell_word;
 use rrecover_base::units::local_time;
@@ -97,8 +98,9 @@ pub(super) fn advise(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     if let Some(way) = of_kubeadm(view) {
         add(way, newest == "directory");
     }
-    if is_here {
-        add(snapshot(view), newest == "snapshot" && !lacks_tools);
+    let is_unread = survivors(view).into_iter().any(has_unread_copy);
+    if is_here || is_unread {
+        add(snapshot(view), is_unread || (newest == "snapshot" && !lacks_tools));
     }
     add(from_store, is_stored || lacks_tools);
 }

@@ -176,7 +176,7 @@ fn lost_balancers(view: &EtcdView<'_>, backup: &OpenedBackup) -> Vec<Rebuilt> {
             || old.address.is_some()
             || view.roles.is_node(host)
             || view.roles.is_member(host);
-        let is_due = may_change(view, host) && !view.wanted.rebuilt.contains(host);
+        let is_due = may_change(view, host) && !view.wanted.progress.rebuilt.contains(host);
         (is_lost && is_due && !has_other_role).then_some(Rebuilt {
             host: host.clone(),
             files: old.files.clone(),
@@ -209,7 +209,8 @@ pub(super) fn taken_at(backup: &OpenedBackup) -> String {
 }
 
 fn planned(view: &EtcdView<'_>, backup: &OpenedBackup, hosts: Vec<&str>) -> Outcome {
-    if let Some(host) = hosts.iter().find(|host| view.wanted.rebuilt.iter().any(|one| one == *host))
+    if let Some(host) =
+        hosts.iter().find(|host| view.wanted.progress.rebuilt.iter().any(|one| one == *host))
     {
         return Err(in_vain(view, backup, host));
     }
@@ -323,7 +324,7 @@ fn no_control_plane(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
         match kube(view, &node.host) {
             Some(kube) if kube.is_fresh() || kube.rebuilding => {}
             Some(_) => return Ok(false),
-            None if node.declared_broken || view.wanted.fenced.contains(&node.host) => {}
+            None if node.declared_broken || view.wanted.consent.fenced.contains(&node.host) => {}
             None => unseen.push(node.host.as_str()),
         }
     }
@@ -371,7 +372,7 @@ fn no_etcd(view: &EtcdView<'_>) -> Result<bool, RefusalBuilder> {
 /// Checks that every host of the group `etcd` was probed, marked broken, or listed in `rr_fence_confirmed`.
 fn members_seen(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let given_up = |host: &WantedHost| {
-        !host.in_etcd || host.declared_broken || view.wanted.fenced.contains(&host.host)
+        !host.in_etcd || host.declared_broken || view.wanted.consent.fenced.contains(&host.host)
     };
     let seen = |host: &str| view.status.hosts.get(host).is_some_and(|seen| seen.etcd.is_some());
     let hosts = view.wanted.hosts.iter().filter(|host| !given_up(host) && !seen(&host.host));

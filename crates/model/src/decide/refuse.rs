@@ -1,6 +1,7 @@
 //! Implements the safety rules that stop a run before it changes anything. `refusal_rules` defines their order.
 
 use super::draft::{DecisionBuilder, LastResort, RefusalBuilder};
+use super::drift::unlisted;
 use super::remedy::{last_resort, remedies, unmark};
 use crate::chain::obstacles;
 use crate::decision::{Action, DeadMember, MemberVerdict, Remedy};
@@ -134,7 +135,7 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
         .members()
         .filter(|node| node.declared() && node.healthy() && !is_replaced(view, node))
         .collect();
-    if healthy.is_empty() || view.wanted.trust_declared {
+    if healthy.is_empty() || view.wanted.consent.trust_declared {
         return Ok(());
     }
     let (list, are) = (names(&healthy), are(healthy.len(), "is", "are"));
@@ -149,14 +150,14 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
 /// or joined the member, or if its host has records of an earlier run (ignored with `trust_declared`). The operator
 /// can therefore repeat an interrupted run with the same inventory.
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
-    let listed = |host: &str| view.wanted.started.iter().any(|name| name == host);
+    let listed = |host: &str| view.wanted.progress.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
         etcd.recovered_by.is_some()
             || etcd.restored.is_some()
             || etcd.has_left(LeftoverKind::Aside)
             || etcd.config.as_ref().is_some_and(|config| config.token.contains("-rr-"))
     });
-    node.host.is_some_and(listed) || (marked && !view.wanted.trust_declared)
+    node.host.is_some_and(listed) || (marked && !view.wanted.consent.trust_declared)
 }
 
 /// Refuses membership changes while a voter is unhealthy, unless that voter is dead or marked broken.
@@ -235,6 +236,7 @@ pub(super) fn led(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         let reason = "enough members are running for quorum, but they don't agree on a leader";
         return Err(RefusalBuilder::new("I-03", reason)
             .seen(seen(&runs))
+            .ways(unlisted(view, &runs))
             .remedy("restore the network between the etcd hosts (port 2380), then try again")
             .remedy(
                 "if the network is fine, check the certificates and clocks of the etcd hosts",
@@ -287,6 +289,7 @@ fn unseen(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Result<(), Re
     );
     Err(RefusalBuilder::new("I-02", reason)
         .seen(seen(&unknown))
+        .ways(unlisted(view, &unknown))
         .remedy(back)
         .or_else(Some(LastResort::Fence(certify.collect()))))
 }
@@ -298,7 +301,7 @@ pub(super) fn removed_unseen(
     draft: &DecisionBuilder,
 ) -> Result<(), RefusalBuilder> {
     let unseen = silent(view, &draft.etcd.dead);
-    if unseen.is_empty() || !view.wanted.unattended {
+    if unseen.is_empty() || !view.wanted.consent.unattended {
         return Ok(());
     }
     let (list, are) = (names(&unseen), are(unseen.len(), "is", "are"));
@@ -308,6 +311,7 @@ pub(super) fn removed_unseen(
     let refusal = RefusalBuilder { only_unattended: true, ..RefusalBuilder::new("I-02", reason) };
     Err(refusal
         .seen(seen(&unseen))
+        .ways(unlisted(view, &unseen))
         .remedy(format!("bring {list} back online, or wait for a reboot to finish, then try again"))
         .remedy(
             Remedy::from(format!(
@@ -338,6 +342,7 @@ pub(super) fn alive_without_ssh(view: &EtcdView<'_>) -> Result<(), RefusalBuilde
         );
         return Err(RefusalBuilder::new("I-16", reason)
             .seen(seen(&alive))
+            .ways(unlisted(view, &alive))
             .remedy(format!("restore SSH access to {list}, then try again"))
             .remedy(format!("only if that can't be done, power {list} off, then try again")));
     }

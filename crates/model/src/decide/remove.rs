@@ -57,6 +57,11 @@ pub(super) fn decide(
     Ok(draft)
 }
 
+fn without_nodes() -> RefusalBuilder {
+    RefusalBuilder::new("P20", "no API server returned the list of nodes")
+        .remedy("try again: the API server may only be slow")
+}
+
 struct Leaving<'p, 'a> {
     view: &'p EtcdView<'a>,
     kube_view: KubeView<'a>,
@@ -151,9 +156,6 @@ impl<'a> Leaving<'_, 'a> {
             let way = if voters == 2 { "add a member" } else { "add a member, or remove one more" };
             draft.warn(format!("{voters} members are left: {}; {way}", grow::tolerance(voters)));
         }
-        for host in view.status.servers_without_etcd().iter().filter(|host| self.leaves(host)) {
-            draft.warn(format!("{host} has no etcd member, so only its server is stopped: delete its node with kubectl"));
-        }
         Ok(())
     }
 
@@ -221,7 +223,7 @@ impl<'a> Leaving<'_, 'a> {
     fn kubernetes(&self, draft: &mut DecisionBuilder) -> Result<(), RefusalBuilder> {
         let wanted = &self.view.wanted.nodes;
         if wanted.is_empty() {
-            return Ok(());
+            return if self.view.embedded() { self.servers(draft) } else { Ok(()) };
         }
         let stays = || wanted.iter().filter(|node| !self.nodes().contains(&node.host));
         let planes: Vec<&WantedNode> = stays().filter(|node| node.control_plane).collect();
@@ -235,8 +237,7 @@ impl<'a> Leaving<'_, 'a> {
                 ));
         }
         if !self.nodes().is_empty() && !self.kube_view.lists_nodes() {
-            return Err(RefusalBuilder::new("P20", "no API server returned the list of nodes")
-                .remedy("try again: the API server may only be slow"));
+            return Err(without_nodes());
         }
         endpoints::unseen_balancers(self.view, draft);
         let proxies = endpoints::senders(self.view).filter(|host| !self.nodes().contains(host));
@@ -252,7 +253,7 @@ impl<'a> Leaving<'_, 'a> {
         let only = |hosts: Vec<String>, when: bool| if when { hosts } else { Vec::new() };
         draft.kube = Some(KubeDecision {
             coordinator,
-            remove: self.nodes().iter().filter_map(|host| self.leaving_node(host)).collect(),
+            remove: self.leaving_nodes(wanted, self.nodes()),
             reset: only(self.reset(), kubeadm),
             stop: only(self.reset(), !kubeadm),
             api_servers: planes.iter().filter_map(|node| endpoints::api_server(node)).collect(),
@@ -272,20 +273,48 @@ impl<'a> Leaving<'_, 'a> {
         self.view.wanted.nodes.iter().find(|node| node.host == host)?.api_server.clone()
     }
 
-    fn leaving_node(&self, host: &str) -> Option<LeavingNode> {
-        let wanted = self.view.wanted.nodes.iter().find(|node| node.host == host)?;
-        let node = self.kube_view.name(wanted);
-        let seen = self.kube_view.node(&node);
-        let mut addresses = seen.map_or_default(|seen| seen.addresses.clone());
-        addresses.extend(wanted.address.clone().filter(|address| !addresses.contains(address)));
-        Some(LeavingNode {
-            host: host.to_owned(),
-            addresses,
-            registered: seen.is_some(),
-            online: self.reached(host) || self.kube_view.is_ready(&node),
-            control_plane: wanted.control_plane,
-            node,
-        })
+    /// Plans to drain and delete the nodes of leaving servers. A server stops with its member, so its node always goes.
+    fn servers(&self, draft: &mut DecisionBuilder) -> Result<(), RefusalBuilder> {
+        let (servers, hosts) = (&self.view.wanted.servers, &self.removal.hosts);
+        let is_node = |host: &String| self.kube(host).is_some_and(|it| it.node.is_some());
+        if hosts.iter().any(is_node) && !self.kube_view.lists_nodes() {
+            return Err(without_nodes());
+        }
+        let mut remove = self.leaving_nodes(servers, hosts);
+        remove.retain(|it| it.registered);
+        for node in &mut remove {
+            // A stopped server has no kubelet that would end the pods.
+            let server = self.seen(&node.host).and_then(HostStatus::server);
+            node.online = self.kube_view.is_ready(&node.node)
+                && server.is_none_or(|it| it.state == Unit::Active);
+        }
+        let stays = servers.iter().map(|it| &it.host).filter(|host| !self.leaves(host));
+        let coordinator = stays.clone().find(|host| self.kube_view.serves(host)).cloned();
+        if !remove.is_empty() {
+            let coordinator = coordinator.or_else(|| draft.etcd.coordinator.clone());
+            draft.kube = Some(KubeDecision { coordinator, remove, ..KubeDecision::default() });
+        }
+        Ok(())
+    }
+
+    /// Describes the nodes of those of `all` that are among `hosts`.
+    fn leaving_nodes(&self, all: &[WantedNode], hosts: &[String]) -> Vec<LeavingNode> {
+        let leaving = hosts.iter().filter_map(|host| all.iter().find(|it| it.host == *host));
+        let describe = |wanted: &WantedNode| {
+            let node = self.kube_view.name(wanted);
+            let seen = self.kube_view.node(&node);
+            let mut addresses = seen.map_or_default(|seen| seen.addresses.clone());
+            addresses.extend(wanted.address.clone().filter(|address| !addresses.contains(address)));
+            LeavingNode {
+                host: wanted.host.clone(),
+                addresses,
+                registered: seen.is_some(),
+                online: self.reached(&wanted.host) || self.kube_view.is_ready(&node),
+                control_plane: wanted.control_plane,
+                node,
+            }
+        };
+        leaving.map(describe).collect()
     }
 
     /// Returns the hosts to reset: those being removed that still have static pods, or a configured or running kubelet.

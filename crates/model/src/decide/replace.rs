@@ -1,7 +1,7 @@
 //! Plans a replacement: new hosts join, then the old ones are removed.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use super::{api_endpoint, grow, join, remove};
+use super::{grow, join, remove};
 use crate::decision::WantedCluster;
 use crate::etcd_view::{EtcdNode, EtcdView, names};
 use crate::goal::{Goal, Removal};
@@ -27,7 +27,7 @@ fn join_first(
     if new.is_empty() || !new.iter().all(|host| stays(host)) {
         return Ok(None);
     }
-    api_endpoint::before_handover(view, &removal.hosts)?;
+    super::unseen_nodes::before_handover(view, &removal.hosts)?;
     draft.confirm.push(format!(
         "once {} can take over, remove {} permanently; the run shows that plan then",
         listed(&new, "and"),

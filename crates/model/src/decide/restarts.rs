@@ -14,8 +14,8 @@ use crate::words::PLAY;
 pub(super) fn vetted(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome {
     let wanted = view.wanted;
     // An interrupted run has been confirmed, and has changed files itself. One that has failed does not count.
-    if wanted.interrupted_run.is_some()
-        || !wanted.rebuilt.is_empty()
+    if wanted.progress.interrupted_run.is_some()
+        || !wanted.progress.rebuilt.is_empty()
         || draft.action == Action::Nothing
     {
         return Ok(draft);
@@ -32,11 +32,13 @@ pub(super) fn vetted(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome
     let lines = unread.iter().map(|it| {
         format!("restart {} on {} with {}, which it has not read yet", it.process, it.host, it.path)
     });
-    if !wanted.unattended || unread.iter().all(|it| wanted.confirmed_repairs.contains(&it.path)) {
+    if !wanted.consent.unattended
+        || unread.iter().all(|it| wanted.consent.confirmed_repairs.contains(&it.path))
+    {
         draft.confirm.extend(lines);
         return Ok(draft);
     }
-    let names = wanted.confirmed_repairs.iter().chain(unread.iter().map(|it| &it.path));
+    let names = wanted.consent.confirmed_repairs.iter().chain(unread.iter().map(|it| &it.path));
     let option = confirming(names.map(String::as_str)).unwrap_or_default();
     let reason = "`--yes` does not confirm a restart with a file that has never run";
     let refusal = RefusalBuilder::new("I-33", reason)

@@ -20,7 +20,7 @@ const DEFAULT_TOKEN: &str = "k8s_etcd";
 /// Plans a restore from the host in `rr_restore_from`. Returns `None` if that variable is unset, or if the host's
 /// member is healthy and part of a quorum: the cluster then already has that host's data.
 pub(super) fn as_named(view: &EtcdView<'_>) -> Option<Result<DecisionBuilder, RefusalBuilder>> {
-    let host = view.wanted.restore_from.as_deref()?;
+    let host = view.wanted.consent.restore_from.as_deref()?;
     let serves = view.voters().any(|node| node.host == Some(host) && node.healthy());
     if view.quorum.present && serves && view.rival_leaders().is_empty() {
         return None;

@@ -17,7 +17,7 @@ pub(super) fn usable_snapshot(
     let path = &snapshot.path;
     if !snapshot.has_digest {
         let wanted = view.wanted;
-        if wanted.unattended && !wanted.without_digest {
+        if wanted.consent.unattended && !wanted.consent.without_digest {
             return Err(RefusalBuilder::new("I-14", snapshot.without_digest())
                 .remedy("restore a file that `etcdctl snapshot save` wrote, if there is one")
                 .remedy(

@@ -8,7 +8,7 @@ use crate::decision::{Remedy, SalvagePlan};
 use crate::distribution::Distribution;
 use crate::etcd_view::{EtcdNode, EtcdView, best_salvage, may_salvage, seen};
 use crate::goal::Goal;
-use crate::quorum_options::{fenced, is_survivor, survivors};
+use crate::quorum_options::{fenced, has_unread_copy, is_survivor, survivors};
 use crate::replica::Replica;
 use crate::status::{Holes, Salvage, Salvaged};
 use crate::words::{PLAY, listed};
@@ -25,7 +25,7 @@ pub(super) fn choose<'a>(view: &EtcdView<'a>) -> Result<Option<Source<'a>>, Refu
     if view.wanted.goal != Goal::Recover || view.wanted.snapshot.is_some() || view.operated() {
         return Ok(None);
     }
-    let (others, is_named) = (survivors(view), view.wanted.restore_from.is_some());
+    let (others, is_named) = (survivors(view), view.wanted.consent.restore_from.is_some());
     let Some((host, found)) = best_salvage(view) else {
         let unexamined: Vec<_> =
             view.nodes.iter().filter(|node| may_salvage(node).is_some()).collect();
@@ -47,7 +47,8 @@ pub(super) fn choose<'a>(view: &EtcdView<'a>) -> Result<Option<Source<'a>>, Refu
         None => others.iter().all(is_behind),
         // A readable database whose log has lost its end is restored as it is, unless holes are asked for.
         Some(_) => {
-            others.is_empty() || (is_confirmed(view) && !others.iter().any(|it| is_survivor(it)))
+            others.iter().all(|it| has_unread_copy(it))
+                || (is_confirmed(view) && !others.iter().any(|it| is_survivor(it)))
         }
     };
     if !loses_least && !is_named {
@@ -67,7 +68,7 @@ fn examination<'a>(view: &EtcdView<'a>, host: &str) -> Option<&'a Salvage> {
 }
 
 fn is_confirmed(view: &EtcdView<'_>) -> bool {
-    view.wanted.confirmed_repairs.iter().any(|name| name == HOLES)
+    view.wanted.consent.confirmed_repairs.iter().any(|name| name == HOLES)
 }
 
 /// Refuses a salvage with holes that the operator has not named, or whose controllers could not all be stopped.
@@ -97,7 +98,7 @@ pub(super) fn must_be_confirmed(
             .ways(ways(view, (host, found))));
     }
     let is_off = |name: &str| {
-        view.wanted.fenced.iter().any(|it| it == name)
+        view.wanted.consent.fenced.iter().any(|it| it == name)
             || view.wanted.nodes.iter().any(|it| it.host == name && it.declared_broken)
             || view
                 .nodes
@@ -144,7 +145,7 @@ pub(super) fn ways(view: &EtcdView<'_>, (host, found): Source<'_>) -> Vec<Remedy
         let newer = stored.filter(|(revision, _)| *revision > found.revision);
         return vec![newer.map_or(Remedy::default().by(PLAY), |(_, way)| way)];
     };
-    let names = view.wanted.confirmed_repairs.iter().map(String::as_str).chain([HOLES]);
+    let names = view.wanted.consent.confirmed_repairs.iter().map(String::as_str).chain([HOLES]);
     let command = format!("{PLAY} {}", confirming(names).unwrap_or_default());
     let salvage = Remedy::from("read the report, then salvage what is readable").by(command);
     let snapshot = no_data::newest_snapshot(view)

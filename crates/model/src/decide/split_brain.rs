@@ -44,7 +44,7 @@ pub(super) fn second_cluster(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
 /// Refuses if two quorums share one cluster ID, unless the operator has named the data to keep.
 pub(super) fn rival_leaders(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let leaders: Vec<String> = view.rival_leaders().into_iter().map(Into::into).collect();
-    if leaders.is_empty() || view.wanted.restore_from.is_some() {
+    if leaders.is_empty() || view.wanted.consent.restore_from.is_some() {
         return Ok(());
     }
     let way = |host: &String| {

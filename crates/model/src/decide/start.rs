@@ -24,7 +24,7 @@ fn has_outlived_server(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     view.embedded()
         && node.verdict == MemberVerdict::Healthy
         && !node.declared()
-        && !view.wanted.started.contains(&node.label())
+        && !view.wanted.progress.started.contains(&node.label())
         && node.etcd().is_some_and(|etcd| matches!(etcd.unit, Unit::Inactive | Unit::Failed))
 }
 

@@ -50,7 +50,9 @@ pub(super) fn choose<'p, 'a>(
     if let Some(seed) = salvaged(view) {
         return Ok((seed, Vec::new()));
     }
-    if let Some(host) = view.wanted.restore_from.as_deref().filter(|_| view.snapshot.is_none()) {
+    if let Some(host) =
+        view.wanted.consent.restore_from.as_deref().filter(|_| view.snapshot.is_none())
+    {
         return named(view, host).map(|seed| (seed, Vec::new()));
     }
     let mut survivors = survivors(view);

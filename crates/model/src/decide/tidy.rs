@@ -32,7 +32,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         if kube_view.is_ready(&node) {
             continue;
         }
-        if view.wanted.fenced.contains(&node) {
+        if view.wanted.consent.fenced.contains(&node) {
             draft.confirm.push(format!("delete node {node}, which is not in the inventory"));
             kube.forget.push(node);
         } else {

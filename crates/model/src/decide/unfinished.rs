@@ -52,7 +52,8 @@ impl<'a> InPlace<'a> {
         };
         let members = record.members.iter().map(member).collect::<Option<_>>()?;
         let given = view.wanted.snapshot.as_ref().map(|snapshot| &snapshot.sha256);
-        let named = view.wanted.restore_from.as_ref().is_some_and(|host| host != replicas[0].host);
+        let named =
+            view.wanted.consent.restore_from.as_ref().is_some_and(|host| host != replicas[0].host);
         let same = replicas.iter().all(|one| one.unused_restore().is_some())
             && view.nodes.iter().all(is_untouched)
             && record.snapshot.as_ref() == given

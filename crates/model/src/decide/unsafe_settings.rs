@@ -26,7 +26,8 @@ pub(super) fn remove_first(
     view: &EtcdView<'_>,
     way: Result<DecisionBuilder, RefusalBuilder>,
 ) -> Result<DecisionBuilder, RefusalBuilder> {
-    let is_due = forced(view).iter().any(|node| !view.wanted.started.contains(&node.label()));
+    let is_due =
+        forced(view).iter().any(|node| !view.wanted.progress.started.contains(&node.label()));
     let mut draft = match way {
         Ok(draft) if draft.action != Action::Nothing => draft,
         _ if is_due => DecisionBuilder::new(Action::Start),

@@ -163,6 +163,12 @@ pub struct EmbeddedEtcd {
     pub reset: Option<String>,
     /// The local path of the snapshot to restore on the host `reset`; `None` uses that host's own data.
     pub snapshot: Option<String>,
+    /// The revision to which `snapshot` is raised.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<i64>,
+    /// The path of the coordinator's configuration file, which a new server gets; `None` if it was not probed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub config: Option<String>,
     /// The directory to which an earlier run moved the host's data, if the data directory is now empty.
     pub aside: Option<String>,
     /// Hosts whose servers join, one at a time.

@@ -1,6 +1,7 @@
 //! Defines the desired state of a cluster, from the inventory and the command line.
 
-use super::repair::HostRepair;
+use super::consent::Consent;
+use super::progress::RunProgress;
 use crate::goal::{Goal, Removal};
 use crate::kube::ca_key::CaKey;
 use crate::kube::saved::SavedFiles;
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 #[doc(hidden)] // internal
 pub const INITIAL_CLUSTER: [&str; 2] = ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
-/// The desired state of the cluster, read from the inventory and the extra variables.
+/// The operator's request: the desired state of the cluster, read from the inventory and the extra variables.
 #[expect(clippy::struct_excessive_bools, reason = "each is a choice of its own")]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedCluster {
@@ -38,22 +39,9 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(skip)]
     pub saved_keys: Vec<CaKey>,
-    /// `rr_fence_confirmed`: the hosts that the operator has confirmed to be powered off.
-    pub fenced: Vec<String>,
-    /// `rr_restore_from`: the host whose data the operator has chosen to keep.
-    #[serde(default)]
-    pub restore_from: Option<String>,
     /// `etcd_signing_dir`: whether etcd's certificate requests are signed outside the cluster.
     #[serde(default)]
     pub signs_elsewhere: bool,
-    /// `--yes`: whether prompts are skipped. An unreachable host then counts as lost only if the operator named it.
-    #[serde(default)]
-    pub unattended: bool,
-    /// `etcd_snapshot_without_digest`: whether a copied database file may be restored without confirmation.
-    #[serde(default)]
-    pub without_digest: bool,
-    /// `trust_declared`: whether a host in `broken_etcd` is treated as broken even if its member is healthy.
-    pub trust_declared: bool,
     /// `node_bootstrap`: whether the operator's own playbook prepares hosts for joining.
     #[serde(default)]
     pub bootstrap: bool,
@@ -63,22 +51,6 @@ pub struct WantedCluster {
     pub run_id: String,
     /// `rr_bump_revision`: the amount by which a restore bumps the revision.
     pub bump_revision: u64,
-    /// The hosts on which this run, or the run that it resumes, has already started etcd or added a member. etcd is not
-    /// started there again, so a member that keeps crashing causes a refusal instead of a loop. A listed host that is
-    /// now healthy stays a member even if it is still marked broken.
-    #[serde(default)]
-    pub started: Vec<String>,
-    /// Hosts that this run has already rebuilt from a backup. Rebuilding them again would change nothing.
-    #[serde(default)]
-    pub rebuilt: Vec<String>,
-    /// `rr_repair`: the names of the repairs that the operator has confirmed.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub confirmed_repairs: Vec<String>,
-    /// `rr_acknowledged`: the codes of the warnings that the operator has acknowledged.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub acknowledged: Vec<String>,
     /// `rr_endpoint`: the `host:port` that is to become the cluster's API endpoint.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -87,23 +59,12 @@ pub struct WantedCluster {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_repairs: bool,
-    /// The repairs that this run has tried. None is tried twice.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub repaired: Vec<HostRepair>,
-    /// Whether this run resumes an interrupted run, whose final steps may still be pending.
-    #[serde(default)]
-    pub resumes: bool,
-    /// The ID of the interrupted earlier run, if the hosts have a record of it.
-    #[serde(default)]
-    pub interrupted_run: Option<String>,
-    /// Whether this run has repeated the steps that follow the interrupted run's reset of a k3s or RKE2 server.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_completed_reset: bool,
-    /// The Kubernetes components that were already failing before the run; `None` skips verifying components.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub baseline: Option<Baseline>,
+    /// What the operator has agreed to.
+    #[serde(flatten)]
+    pub consent: Consent,
+    /// What the run has done so far.
+    #[serde(flatten)]
+    pub progress: RunProgress,
     /// The operation that the run performs.
     #[serde(default)]
     pub goal: Goal,
@@ -138,16 +99,6 @@ pub struct WantedCluster {
     /// next time it runs; `None` if the installer does not write them.
     #[serde(default)]
     pub initial_cluster: Option<[String; 2]>,
-}
-
-/// The Kubernetes components that were already failing when a run started.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
-pub struct Baseline {
-    /// The start of the run, in seconds since the Unix epoch.
-    pub at: i64,
-    /// The names of the components that did not work.
-    pub outages: Vec<String>,
 }
 
 /// The name that [`WantedCluster`] had in version 0.1.

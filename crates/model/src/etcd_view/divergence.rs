@@ -21,8 +21,11 @@ pub(super) fn judge(view: &mut EtcdView<'_>) {
         all.iter().copied().filter(|(at, _)| !view.nodes[*at].declared()).collect();
     let unmarked = Some(unmarked).filter(|group| is_consistent(group));
     // Hosts often stay marked broken after a recovery, so the marks overrule a majority only with `trust_declared`.
-    let right =
-        if view.wanted.trust_declared { unmarked.or(majority) } else { majority.or(unmarked) };
+    let right = if view.wanted.consent.trust_declared {
+        unmarked.or(majority)
+    } else {
+        majority.or(unmarked)
+    };
     for (at, own) in &all {
         let others = differing(own, right.as_deref().unwrap_or(&all));
         let rivals: Vec<String> = others.iter().map(|(at, _)| view.nodes[*at].label()).collect();

@@ -11,7 +11,7 @@ pub(crate) fn may_salvage<'a>(node: &EtcdNode<'a>) -> Option<&'a Salvage> {
 /// Returns the host to salvage: the one that `rr_restore_from` names, or else the exact salvage with the latest log, or
 /// else the highest revision and the fewest objects in doubt. Hosts that are marked broken, or predate a restore, come last.
 pub(crate) fn best_salvage<'a>(view: &EtcdView<'a>) -> Option<(&'a str, &'a Salvaged)> {
-    let named = view.wanted.restore_from.as_deref();
+    let named = view.wanted.consent.restore_from.as_deref();
     let candidates = view.nodes.iter().filter_map(|node| {
         let (host, found) = (node.host?, may_salvage(node)?.found.as_ref()?);
         let is_current =

@@ -119,11 +119,11 @@ impl<'a> Remaining<'a> {
 
     /// Returns whether `other` is a member of `own`'s cluster, and has not split off into a cluster of its own.
     fn lists(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
-        if own
-            .view()
-            .zip(other.view())
-            .is_some_and(|(own, other)| own.cluster_id != other.cluster_id)
-        {
+        // Members that were each restored by hand with the same options have the same IDs.
+        let is_apart = |(own, other): (&MemberView, &MemberView)| {
+            own.cluster_id != other.cluster_id || own.member_id == other.member_id
+        };
+        if own.view().zip(other.view()).is_some_and(is_apart) {
             return false;
         }
         let (members, ids, theirs) = (own.members(true), other.ids(), other.members(true));

@@ -136,7 +136,7 @@ impl Guard {
         let of_backup = wanted.backup.as_ref().is_some_and(|backup| backup.snapshot.is_some());
         let named_snapshot = change.from_snapshot && !of_backup;
         let named_source =
-            named_snapshot || (restores && wanted.restore_from == change.restores_on);
+            named_snapshot || (restores && wanted.consent.restore_from == change.restores_on);
         let mut allowed = Allowed::default();
         let salvages_all = |one: Replica<'_>| {
             one.etcd.damaged().is_some() && one.salvages_all(status, wanted.hosts.len())

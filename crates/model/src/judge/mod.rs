@@ -166,7 +166,7 @@ fn unready(kube: &KubeView<'_>, name: &str) -> Option<String> {
 fn is_given_up(wanted: &WantedCluster, host: &str) -> bool {
     let is_removed = matches!(&wanted.goal, Goal::Remove(it) | Goal::Replace(it) if it.hosts.iter().any(|it| it == host));
     is_removed
-        || wanted.fenced.iter().any(|it| it == host)
+        || wanted.consent.fenced.iter().any(|it| it == host)
         || wanted.hosts.iter().any(|it| it.host == host && it.declared_broken)
         || wanted.nodes.iter().any(|it| it.host == host && it.declared_broken)
 }

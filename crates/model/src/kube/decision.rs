@@ -80,6 +80,9 @@ pub struct KubeDecision {
 pub struct EndpointChanges {
     /// The workers whose kubeconfigs point at an API server that is gone. With `former`, all nodes.
     pub clients: Vec<String>,
+    /// Those of them whose nodes work, mapped to their node names. They get their kubeconfigs back if that ends.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub(crate) working: IndexMap<String, String>,
     /// The `host:port` that they get.
     pub successor: String,
     /// The addresses that `successor` replaces as the cluster's endpoint; empty unless the operator has set a new one.

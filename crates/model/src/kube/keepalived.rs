@@ -74,6 +74,27 @@ pub(crate) fn as_backup(text: &str) -> String {
     edited(text, edits)
 }
 
+/// Removes the instances that hold one of these `addresses`; `None` unless other instances are left.
+pub fn without_instances_of(text: &str, addresses: &[String]) -> Option<String> {
+    let words = words(text);
+    let word = |at: usize| &text[words[at].clone()];
+    let (mut edits, mut has_other) = (Vec::new(), false);
+    for start in (0..words.len()).filter(|at| word(*at) == "vrrp_instance") {
+        let mut depth = 0;
+        let end = (start..words.len()).find(|at| {
+            depth += i32::from(word(*at) == "{") - i32::from(word(*at) == "}");
+            depth == 0 && word(*at) == "}"
+        })?;
+        if (start..end).any(|at| addresses.iter().any(|it| word(at).split('/').next() == Some(it)))
+        {
+            edits.push((words[start].start..words[end].end, String::new()));
+        } else {
+            has_other = true;
+        }
+    }
+    has_other.then(|| edited(text, edits))
+}
+
 /// Adds each of the other `hosts` that a `unicast_peer` list lacks, with its address that is closest to the list's.
 /// No peer is removed: a host that no longer hears the others would take the virtual address too.
 pub fn with_peers(text: &str, hosts: &[Vec<IpAddr>], own: &[IpAddr]) -> String {
@@ -153,6 +174,19 @@ mod tests {
         };
         assert_eq!(as_backup(&text("MASTER", 101)), text("BACKUP", 100));
         assert_eq!(as_backup(&text("BACKUP", 101)), text("BACKUP", 101));
+    }
+
+    #[test]
+    fn only_the_instance_of_the_api_is_removed() {
+        let instance =
+            |address| format!("vrrp_instance a {{ # }}\n virtual_ipaddress {{ {address}/24 }}\n}}");
+        let (api, ingress, own) =
+            (instance("10.0.0.10"), instance("10.0.0.100"), ["10.0.0.10".to_owned()]);
+        assert_eq!(
+            without_instances_of(&format!("{api}\n{ingress}"), &own),
+            Some(format!("\n{ingress}"))
+        );
+        assert_eq!(without_instances_of(&api, &own), None);
     }
 
     #[test]

@@ -20,3 +20,4 @@ pub mod saved;
 pub mod server;
 pub mod status;
 pub mod translation;
+pub mod upstreams;

@@ -19,6 +19,9 @@ pub struct ServerFacts {
     pub service: Service,
     /// Its data directory.
     pub root: String,
+    /// The path of its configuration file, which need not exist.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub config: Option<String>,
     pub datastore: Datastore,
     /// The distinct errors that the running process logged in the last two minutes, oldest first.
     pub errors: Vec<String>,

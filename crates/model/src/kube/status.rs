@@ -44,6 +44,9 @@ pub struct KubeHost {
     pub reaches: IndexMap<String, Result<(), String>>,
     /// The upstream API servers (`host:port`) of the local API proxy.
     pub proxy_upstreams: Option<Vec<String>>,
+    /// All lists of API servers of that proxy. [`super::upstreams::keep_own`] finds the cluster's.
+    #[serde(skip)]
+    pub upstreams: Option<super::upstreams::Upstreams>,
     /// The API server that the kubelet connects to.
     pub kubelet_server: Option<String>,
     /// The API server URL in each kubeconfig, by the kubeconfig's path.

@@ -28,7 +28,7 @@ impl<'a> KubeView<'a> {
     /// Returns the outages that predate this run. A resumed run uses the start time of the interrupted run.
     pub(crate) fn baseline(&self) -> Baseline {
         let interrupted =
-            self.wanted.interrupted_run.as_ref().and_then(|run| run.parse::<Ulid>().ok());
+            self.wanted.progress.interrupted_run.as_ref().and_then(|run| run.parse::<Ulid>().ok());
         let began = interrupted.and_then(|run| i64::try_from(run.timestamp_ms() / 1000).ok());
         let is_older =
             |outage: &&Outage| began.zip(outage.since).is_none_or(|(began, since)| since < began);
@@ -38,7 +38,7 @@ impl<'a> KubeView<'a> {
 
     /// Describes each outage that started during the run, one sentence each.
     pub(crate) fn new_outages(&self) -> Vec<String> {
-        let Some(before) = &self.wanted.baseline else { return Vec::new() };
+        let Some(before) = &self.wanted.progress.baseline else { return Vec::new() };
         let is_old = |outage: &Outage| {
             before.outages.contains(&outage.name)
                 || outage.since.is_some_and(|since| since < before.at)
@@ -90,9 +90,9 @@ mod tests {
             let api = kube.api.as_mut().unwrap().as_mut().unwrap();
             api.components = Some(Components { outages: outages.clone(), ..Components::default() });
         });
-        cluster.wanted.baseline = Some(Baseline { at: 10, outages: vec!["known".into()] });
+        cluster.wanted.progress.baseline = Some(Baseline { at: 10, outages: vec!["known".into()] });
         assert_eq!(KubeView::new(&cluster.wanted, &cluster.status).new_outages(), ["new is down"]);
-        cluster.wanted.interrupted_run = Some(Ulid::from_parts(10_000, 0).to_string());
+        cluster.wanted.progress.interrupted_run = Some(Ulid::from_parts(10_000, 0).to_string());
         let resumed = KubeView::new(&cluster.wanted, &cluster.status).baseline();
         assert_eq!(resumed, Baseline { at: 10, outages: vec!["known".into(), "old".into()] });
         let judged = judge(&cluster.wanted, &cluster.status).unwrap();

@@ -164,7 +164,7 @@ impl<'a> KubeView<'a> {
                 listed(&nodes, "and")
             },
         );
-        Warning::SINGLE_ENDPOINT.raise(&self.wanted.acknowledged, &advice)
+        Warning::SINGLE_ENDPOINT.raise(&self.wanted.consent.acknowledged, &advice)
     }
 }
 

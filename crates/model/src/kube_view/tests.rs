@@ -83,6 +83,7 @@ pub(crate) fn kube(name: &str, control_plane: bool) -> KubeHost {
         certificates: vec![certificate],
         api: control_plane.then(|| Ok(api())),
         reaches: servers.collect(),
+        upstreams: None,
         proxy_upstreams: (!control_plane).then(|| vec!["10.0.0.1:6443".to_owned()]),
         kubelet_server: None,
         kubeconfigs: IndexMap::new(),

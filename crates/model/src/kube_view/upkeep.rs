@@ -122,7 +122,7 @@ impl KubeView<'_> {
         let steps = steps.into_iter().filter(|(_, _, hosts)| !hosts.is_empty());
         steps
             .filter_map(|(warning, advice, hosts)| {
-                Some((warning.raise(&self.wanted.acknowledged, advice)?, hosts))
+                Some((warning.raise(&self.wanted.consent.acknowledged, advice)?, hosts))
             })
             .collect()
     }

@@ -17,7 +17,7 @@
 : inputs "${bin_dir-} ${cert_dir-} ${client_cert_dir-} ${configured-} ${deployment-} ${distributions-} ${etcd_bin_dir-}"
 : inputs "${host-} ${image_bin_dir-} ${manifest-} ${pod_cert_dir-} ${pod_image-} ${pod_log_dir-} ${pod_settings-}"
 : outputs "${ca_key-} ${client_ca-} ${client_certificate-} ${client_key-} ${has_operator-} ${instance-}"
-: outputs "${etcd_image-} ${server_etcd_unit-} ${server_files-}"
+: outputs "${etcd_image-} ${server_etcd_unit-}"
 
 prepend_path "${etcd_bin_dir:+$etcd_bin_dir:}$bin_dir"
 export ETCDCTL_API=3
@@ -92,8 +92,8 @@ fi
 
 # Defaults that a distribution may override, like the variables above.
 kubelet_unit=kubelet pod_logs="$pod_log_dir/kube-system_etcd-*/etcd/*.log"
-# For a server that runs etcd: the files that configure etcd, and etcd's own unit if it has one.
-server_files='' server_etcd_unit=''
+# For a server that runs etcd: etcd's own unit, if it has one.
+server_etcd_unit=''
 has_operator=''
 # Non-empty if etcd's log is that of a pod, although a unit controls etcd.
 logs_as_pod=''

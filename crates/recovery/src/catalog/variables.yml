@@ -85,6 +85,9 @@
       value: PATH,…
       default: all that the backup has for the host
       about: The files and directories to restore.
+    - name: rr_repair
+      value: PATH,…
+      about: Files to restore although they differ from what their host last ran. A file that `files` names needs no more.
 
 - title: Snapshot to roll back to
   playbooks: [restore-cluster-state]

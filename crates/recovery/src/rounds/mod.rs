@@ -12,6 +12,7 @@ use super::run::RunOptions;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::{Before, Transaction, is_settling};
 use rrecover_model::decide::{CONTROLLERS, confirmed_off, decide, run_of_restore};
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{
     Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
 };
@@ -152,7 +153,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     /// Runs rounds until the cluster reaches the planned state or the run has to stop. Returns the exit code.
     pub(super) async fn run(mut self) -> Result<u8, Failure> {
         let mut rounds = 0;
-        while rounds < MOST_ROUNDS + self.wanted.repaired.len().min(MOST_REPAIR_ROUNDS) {
+        while rounds < MOST_ROUNDS + self.wanted.progress.repaired.len().min(MOST_REPAIR_ROUNDS) {
             if let Some(code) = self.round().await? {
                 return Ok(code);
             }
@@ -253,7 +254,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         }
         if decision.etcd.salvage.is_some() {
             // A report cannot have been confirmed before its data is restored.
-            self.wanted.confirmed_repairs.retain(|name| name != CONTROLLERS);
+            self.wanted.consent.confirmed_repairs.retain(|name| name != CONTROLLERS);
         }
         if self.options.check {
             if decision.action.looks_again() {
@@ -271,9 +272,12 @@ impl<'e, E: Environment> Rounds<'e, E> {
             let etcd = &decision.etcd;
             // Hosts that only had unsafe settings removed count as started too, so that this round is not repeated.
             let edited = etcd.unsafe_settings.keys().filter(|_| etcd.start.is_empty());
-            self.wanted.started.extend(etcd.start.iter().chain(edited).cloned());
-            self.wanted.has_completed_reset |= etcd.completes_reset();
-            self.wanted.rebuilt.extend(decision.rebuild.iter().map(|one| one.host.clone()));
+            self.wanted.progress.started.extend(etcd.start.iter().chain(edited).cloned());
+            self.wanted.progress.has_completed_reset |= etcd.completes_reset();
+            self.wanted
+                .progress
+                .rebuilt
+                .extend(decision.rebuild.iter().map(|one| one.host.clone()));
             return Ok(None);
         }
         self.settle(decision).await?;
@@ -304,7 +308,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     /// Something that worked has stopped working. The run then ends, whether or not the rollback has brought it back.
     async fn check_repairs(&mut self, decision: &Decision) -> Result<Option<u8>, Failure> {
         let transaction = Transaction::new(&self.wanted, &self.status, &decision.repairs);
-        self.wanted.repaired.extend(decision.repairs.iter().cloned());
+        self.wanted.progress.repaired.extend(decision.repairs.iter().cloned());
         let wanted = &self.wanted.clone();
         let is_unharmed = |status: &ClusterStatus| transaction.harm(wanted, status).is_empty();
         let has_settled =
@@ -348,9 +352,12 @@ impl<'e, E: Environment> Rounds<'e, E> {
     /// Whether a recovery that has reached its planned state can do more: repair a host, or add one that the plan had
     /// to leave out. Or whether a replacement has only joined the new hosts so far. If so, prepares the next round.
     fn goes_on(&mut self, done: &Decision) -> bool {
-        let mut wanted =
-            WantedCluster { snapshot: None, restore_from: None, ..self.wanted.clone() };
-        wanted.started.extend(joining(done).cloned());
+        let mut wanted = WantedCluster {
+            snapshot: None,
+            consent: Consent { restore_from: None, ..self.wanted.consent.clone() },
+            ..self.wanted.clone()
+        };
+        wanted.progress.started.extend(joining(done).cloned());
         if matches!(wanted.goal, Goal::Replace(_))
             && done.action != Action::Remove
             && joining(done).next().is_some()
@@ -421,8 +428,8 @@ pub(super) fn succeed_unfinished(
 ) -> Option<String> {
     let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let unfinished = status.unfinished_run();
-    wanted.resumes |= unfinished.is_some() || hosts.clone().any(|etcd| etcd.locked);
-    wanted.interrupted_run =
+    wanted.progress.resumes |= unfinished.is_some() || hosts.clone().any(|etcd| etcd.locked);
+    wanted.progress.interrupted_run =
         unfinished.filter(|mark| mark.state != RunState::Failed).map(|mark| mark.run.clone());
     let swapping = hosts.filter_map(EtcdHost::cut_off_run).map(str::to_owned);
     let runs = swapping.chain(run_of_restore(wanted, status));

@@ -1,6 +1,7 @@
 //! Ends a run: waits for the cluster to settle, and checks it against the decision and with the judge.
 
 use super::{Environment, Rounds};
+use crate::node_leases::silent_nodes;
 use crate::observe::hashes_postponed;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::chain::is_stuck;
@@ -35,7 +36,7 @@ impl<E: Environment> Rounds<'_, E> {
         }
         // Takes and releases the lock to clear the dead run's lock and last-run mark, so nothing is left to resume.
         if !self.environment.has_begun()
-            && self.wanted.resumes
+            && self.wanted.progress.resumes
             && let Err(failure) = self.environment.begin(&self.status, decision).await
         {
             // Fails, because another run is performing the requested restore and may not have finished.
@@ -84,31 +85,19 @@ impl<E: Environment> Rounds<'_, E> {
         }
     }
 
-    /// Waits until the nodes that worked have renewed their Leases, and describes those that have not.
-    async fn silent_nodes(&mut self) -> Option<String> {
-        self.judge.expects_leases().then_some(())?;
-        let listings = async {
-            let earlier = match self.leases_at_change.take() {
-                Some(leases) => leases,
-                None => self.environment.node_leases(&self.status, |_| true).await?,
-            };
-            let all_renewed = |it: &NodeLeases| self.judge.silent_nodes(&earlier, it).is_none();
-            let later = self.environment.node_leases(&self.status, all_renewed).await?;
-            Some(self.judge.silent_nodes(&earlier, &later))
-        };
-        let unread = "the nodes could not be checked: no API server listed their Leases";
-        listings.await.unwrap_or_else(|| Some(unread.to_owned()))
-    }
-
     /// Reports the verification, and returns the exit code.
     pub(super) async fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = self.verification(decision);
         if verification.holds {
             verification.findings = self.environment.try_api_servers(&self.status).await;
             verification.findings.extend(self.other_datastores().await);
-            verification.findings.extend(self.silent_nodes().await);
+            let earlier = self.leases_at_change.take();
+            let list = async |holds: &dyn Fn(&NodeLeases) -> bool| {
+                self.environment.node_leases(&self.status, holds).await
+            };
+            verification.findings.extend(silent_nodes(&self.judge, earlier, list).await);
             let mut wanted = self.wanted.clone();
-            wanted.fenced.extend(self.confirmed_off.iter().cloned());
+            wanted.consent.fenced.extend(self.confirmed_off.iter().cloned());
             // No wait would add a host that the run has left out.
             verification.findings.extend(left_out(&wanted, &self.status));
             verification.holds = verification.findings.is_empty();
@@ -125,6 +114,7 @@ impl<E: Environment> Rounds<'_, E> {
 
 /// Whether a repair is due that needs no further consent.
 fn needs_repair(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
-    decide(wanted, status)
-        .is_ok_and(|next| next.repairs.iter().any(|it| it.is_confirmed(&wanted.confirmed_repairs)))
+    decide(wanted, status).is_ok_and(|next| {
+        next.repairs.iter().any(|it| it.is_confirmed(&wanted.consent.confirmed_repairs))
+    })
 }

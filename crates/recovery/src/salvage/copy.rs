@@ -31,7 +31,7 @@ done
 find -L "${database%/*}" -maxdepth 1 -name '*.snap' -size -1024k -exec stat -L -c '%s %Y %n' -- {} + 2>/dev/null || :"#;
 
 /// The files of one host's datastore.
-pub(super) struct Files {
+pub(crate) struct Files {
     pub(super) host: String,
     /// The database, and its log: a directory of segments for etcd, and a file for SQLite.
     pub(super) paths: [String; 2],

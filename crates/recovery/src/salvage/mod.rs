@@ -6,9 +6,10 @@
 mod build;
 mod check;
 mod copy;
-mod members;
+mod stopped;
 
-pub use self::members::logged_members;
+pub use self::stopped::logged_members;
+pub(crate) use self::stopped::write_snapshot;
 
 use self::copy::Files;
 use super::session::Session;
@@ -73,12 +74,15 @@ impl Session {
             let Some(etcd) = status.hosts.get(&name).and_then(|it| it.etcd.as_ref()) else {
                 continue;
             };
-            let replaced =
-                wanted.repaired.iter().filter(|it| matches!(it.fix, RepairAction::Database { .. }));
+            let replaced = wanted
+                .progress
+                .repaired
+                .iter()
+                .filter(|it| matches!(it.fix, RepairAction::Database { .. }));
             let done = (
                 &etcd.restored,
                 etcd.salvage_marks.is_pending,
-                wanted.started.len(),
+                wanted.progress.started.len(),
                 replaced.count(),
             );
             let of = (name.clone(), format!("{done:?}"));
@@ -107,7 +111,7 @@ impl Session {
 }
 
 /// Adds the result of an examination to its host. The files also count as damaged if only the datastore says so.
-fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_damaged: bool) {
+pub(crate) fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_damaged: bool) {
     let of_server = host.server().and_then(ServerFacts::damage);
     let Some(etcd) = &mut host.etcd else { return };
     if salvage.damage.is_empty() {
@@ -129,7 +133,7 @@ fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_damaged: bool) 
 }
 
 /// Returns the files to examine. Intact members that do not answer are among them, because their logs may have more.
-fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
+pub(crate) fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
     if let Some((name, Datastore::Sqlite { path, .. })) = status.other_datastore() {
         let is_damaged = status.hosts[name].server().is_some_and(|it| it.damage().is_some());
         return Vec::from_iter(is_damaged.then(|| (name.to_owned(), Files::of_sqlite(name, path))));
@@ -138,8 +142,11 @@ fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
     let has_quorum =
         all().any(|(_, it)| it.own_view.as_ref().is_ok_and(|view| view.linearizable_read));
     let intact = all().filter(|(_, it)| it.own_view.is_ok() || (it.has_data() && !is_suspect(it)));
-    if has_quorum || !all().any(|(_, it)| is_suspect(it)) || intact.count() >= needed(all().count())
-    {
+    // Data from before a restore forms no quorum with the restored data.
+    let alike =
+        |own: &EtcdHost| intact.clone().filter(|(_, it)| it.lineage() == own.lineage()).count();
+    let suffice = all().any(|(_, it)| is_suspect(it) && alike(it) >= needed(all().count()));
+    if has_quorum || suffice || !all().any(|(_, it)| is_suspect(it)) {
         return Vec::new();
     }
     let silent = all().filter(|(_, etcd)| etcd.own_view.is_err());

@@ -1,11 +1,11 @@
-//! Removes the data and files that runs have kept on hosts.
+//! Removes the data and files that runs have kept on hosts, and the copies of the data on this machine.
 //!
 //! Only [`Item`]s are removed. The lock and the records of the last restore in `/var/lib/rrecover` always stay.
 
-use super::files::api_server_is_ready;
 use super::history::{History, Operation};
 use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
-use super::refused;
+use super::{local, refused};
+use crate::changed_hosts::api_server_is_ready;
 use crate::consent::Question;
 use crate::operator::Operator;
 use crate::session::Session;
@@ -50,12 +50,18 @@ impl Cleaning {
             let message = "cannot list the saved data on any etcd or Kubernetes host";
             return Err(Failure { causes: unseen, ..Failure::new(Kind::Unreachable, message) });
         }
+        let is_own = |it: &Operation| it.main().used(&session.sources) || kept.knows(it.id());
+        let here = local::items(history, is_own);
+        kept.items.extend(here);
         let locked = locked(session, pool, history, &kept).await;
         let unhealthy = unhealthy(session, pool).await?;
         let unfinished = history.unfinished();
         let stays = |item: &Item| match () {
             () if locked.is_some() => Some("the cluster is locked"),
             () if unfinished.contains(&item.run.as_str()) => Some("saved by an unfinished run"),
+            () if item.kind == ItemKind::Opened && !unfinished.is_empty() => {
+                Some("an unfinished run may need it")
+            }
             () if unhealthy.is_some() && item.kind != ItemKind::Temporary => {
                 Some("the cluster is not healthy")
             }
@@ -119,7 +125,9 @@ impl Cleaning {
             let command = Command::new(format!("set -e\n{own}")).deadline(COPYING);
             as_root(pool, host, command).await.err().map(|reason| format!("{host}: {reason}"))
         });
-        Ok(join_all(removals).await.into_iter().flatten().collect())
+        let here = self.removable().filter(|item| item.host == local::THIS_MACHINE);
+        let here = here.filter_map(|it| Some(format!("{}: {}", it.path, local::remove(it).err()?)));
+        Ok(join_all(removals).await.into_iter().flatten().chain(here).collect())
     }
 }
 
@@ -141,9 +149,9 @@ pub(super) fn removal(item: &Item) -> String {
             )
         }
         ItemKind::Snapshot => {
-            format!("rm -f {path}\nrmdir \"$(dirname {path})\" 2>/dev/null || :\n")
+            format!("rm -f {path} {path}.original\nrmdir \"$(dirname {path})\" 2>/dev/null || :\n")
         }
-        ItemKind::Temporary | ItemKind::Files => format!("rm -rf {path}\n"),
+        ItemKind::Temporary | ItemKind::Files | ItemKind::Opened => format!("rm -rf {path}\n"),
     }
 }
 

@@ -7,6 +7,7 @@
 use super::history::{Attempt, Change, Operation};
 use super::kept::{COPYING, Item, ItemKind, Kept, as_root};
 use super::{Preparation, Prepared, Undo, refused};
+use crate::salvage::write_snapshot;
 use rrecover_base::error::Failure;
 use rrecover_formats::snapshot_file::inspect;
 use rrecover_model::assess;
@@ -199,7 +200,7 @@ fn replaced_at(main: &Attempt) -> Option<jiff::Timestamp> {
     let read = State::read_with(&main.run.directory, |line| {
         if let (Record::StepStarted { step }, false) = (&line.record, replaces) {
             time = line.at.parse().ok();
-            replaces = names.module(step) == Some("etcd_restore");
+            replaces = matches!(names.module(step), Some("etcd_restore" | "embedded_etcd"));
         }
     });
     read.ok().and(time)
@@ -254,6 +255,10 @@ impl Search<'_> {
             let Some(paths) = session.paths(&item.host).ok().filter(|_| !self.with.check) else {
                 continue;
             };
+            if self.main.decision.as_ref().is_some_and(|it| it.etcd.embedded.is_some()) {
+                self.read_here(item).await;
+                continue;
+            }
             let known = self.best.as_ref().map_or(-1, |best| best.file.revision);
             let layout = super::kept::layout(self.with.pool, &item.host, &paths).await;
             let layout = layout.unwrap_or_else(|_| Layout::declared(&paths));
@@ -271,6 +276,27 @@ impl Search<'_> {
             if let Some(candidate) = candidate {
                 self.offer(candidate);
             }
+        }
+    }
+
+    /// Reads a data directory on this machine, because a server with embedded etcd has no etcd binary.
+    async fn read_here(&mut self, item: &Item) {
+        let (pool, origin) = (self.with.pool, format!("`{}` on {}", item.path, item.host));
+        let read = async {
+            let local = NamedTempFile::new_in(&self.main.run.directory);
+            let local = local.map_err(|error| error.to_string())?;
+            let connection = pool.connect(&item.host).await.map_err(|error| error.to_string())?;
+            let file = local.reopen().map_err(|error| error.to_string())?;
+            write_snapshot(connection, pool.run_as(&item.host), &item.path, file).await?;
+            let file = inspect(local.path()).map_err(|error| error.to_string())?;
+            Ok::<_, String>(Candidate { file, origin: origin.clone(), fetched: Some(local) })
+        };
+        match read.await {
+            Ok(candidate) => {
+                self.complete += 1;
+                self.offer(candidate);
+            }
+            Err(reason) => self.problems.push(format!("cannot read {origin}: {reason}")),
         }
     }
 

@@ -4,38 +4,17 @@ use super::history::{Change, Operation};
 use super::kept::{LISTING, layout, send};
 use super::{Preparation, Prepared, Undo, refused};
 use crate::catalog;
+use crate::changed_hosts::{ChangedHost, note_health, variable};
 use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::assess;
-use rrecover_model::decision::{Diagnosis, HostRepair, MemberVerdict, RepairAction};
-use rrecover_model::layout::Layout;
-use rrecover_model::status::HostStatus;
+use rrecover_model::decision::{HostRepair, RepairAction};
 use rrecover_playbook::playbook;
 use rrecover_ssh::{Command, Output, files};
 use rrecover_steps::kept_files_that_differ;
-use serde::Serialize;
-use serde_json::{Map, json};
+use serde_json::json;
 
 const PLAYBOOK: &str = "parts/undo-files.yml";
-
-/// A host with files to restore. The playbook reads this struct as an item of `rr_undo.hosts`.
-#[derive(Debug, Serialize)]
-struct Host {
-    #[serde(skip)]
-    name: String,
-    #[serde(skip)]
-    files: IndexSet<String>,
-    /// Whether etcd reads one of the files.
-    #[serde(skip)]
-    concerns_etcd: bool,
-    /// Whether the host's etcd member is healthy; `None` if there is no member, or no etcd file is restored.
-    etcd: Option<bool>,
-    /// Whether the host's API server is ready; `None` if there is no API server.
-    api_server: Option<bool>,
-    /// Whether the run repaired the host. Its fault then returns, so it comes last and is not expected to be healthy.
-    repaired: bool,
-}
 
 /// Prepares the undo: lists the saved files that differ from the current ones, and orders the hosts for restarting.
 pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<Prepared, Failure> {
@@ -62,15 +41,9 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     if hosts.iter().any(|host| !host.repaired) && !with.session.control_plane().is_empty() {
         let wanted = with.session.wanted("recover-control-plane", None)?;
         let status = with.session.observe(with.pool, &wanted).await?;
-        let diagnosis = assess(&wanted, &status);
-        for host in hosts.iter_mut().filter(|host| !host.repaired) {
-            host.note_health(&diagnosis, status.hosts.get(&host.name));
-        }
+        note_health(&mut hosts, &wanted, &status);
     }
-    // Handles unhealthy hosts first: restarting them is safe, and may be needed before a healthy member can restart.
-    hosts.sort_by_key(|host| {
-        (host.repaired, host.etcd != Some(false), host.api_server != Some(false))
-    });
+    hosts.sort_by_key(ChangedHost::rank);
     let mut remarks = vec![format!(
         "undo {label}: these files are restored to their content from before that run"
     )];
@@ -91,9 +64,8 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     remarks
         .extend(unseen.iter().map(|reason| format!("warning: {reason}; the undo skips that host")));
     remarks.extend(undo.overtaken(Change::Files));
-    let hosts: Map<_, _> = hosts.iter().map(|host| (host.name.clone(), json!(host))).collect();
     let variables =
-        vec![("rr_undo", json!({ "runs": runs, "hosts": hosts, "webhooks": webhooks }))];
+        vec![("rr_undo", json!({ "runs": runs, "webhooks": webhooks })), variable(&hosts)];
     let text = catalog::built_in_text(PLAYBOOK).unwrap_or_default();
     let playbook = playbook::load_text(PLAYBOOK, text, with.means.clone())?;
     Ok(Prepared { playbook, variables, remarks, temporary: None })
@@ -118,7 +90,7 @@ async fn survey(
     operation: &Operation,
     runs: &[String],
     with: &Preparation<'_>,
-) -> Result<(Vec<Host>, Vec<String>), Failure> {
+) -> Result<(Vec<ChangedHost>, Vec<String>), Failure> {
     let changed: IndexSet<&String> =
         operation.attempts().flat_map(|attempt| &attempt.hosts).collect();
     let (mut surveys, mut hosts, mut unseen) = (Vec::new(), Vec::new(), Vec::new());
@@ -139,7 +111,7 @@ async fn survey(
     for (name, answer) in join_all(surveys).await {
         match answer {
             Ok((layout, output)) if output.success() => {
-                hosts.extend(Host::read(name, &layout, &output));
+                hosts.extend(ChangedHost::read(name, &layout, &output));
             }
             Ok((_, output)) => return Err(refusal(operation, name, &output)),
             Err(reason) => unseen.push(reason),
@@ -158,39 +130,4 @@ fn refusal(operation: &Operation, host: &str, output: &Output) -> Failure {
         }
         _ => failure.cause(format!("{host}: {}", files::words(output))),
     }
-}
-
-impl Host {
-    /// Parses the output of a host's file check; `None` if the host has no file to restore.
-    fn read(name: &str, layout: &Layout, survey: &Output) -> Option<Self> {
-        let text = survey.stdout_text();
-        let paths = text
-            .lines()
-            .filter_map(|line| line.strip_prefix("file ").or(line.strip_prefix("before ")));
-        let files: IndexSet<String> = paths.map(str::to_owned).collect();
-        (!files.is_empty()).then(|| Self {
-            repaired: false,
-            name: name.to_owned(),
-            concerns_etcd: files
-                .iter()
-                .any(|file| file.contains("etcd") || layout.is_read_by_member(file)),
-            files,
-            etcd: None,
-            api_server: None,
-        })
-    }
-
-    fn note_health(&mut self, diagnosis: &Diagnosis, status: Option<&HostStatus>) {
-        let own = diagnosis.findings.iter().find(|one| one.host.as_ref() == Some(&self.name));
-        let member =
-            own.filter(|one| self.concerns_etcd && one.verdict != MemberVerdict::NotAMember);
-        self.etcd = member.map(|one| one.verdict == MemberVerdict::Healthy);
-        self.api_server = status.and_then(api_server_is_ready);
-    }
-}
-
-/// Whether the host's API server is ready; `None` if the host has no API server.
-pub(super) fn api_server_is_ready(host: &HostStatus) -> Option<bool> {
-    let api = host.kube()?.api.as_ref()?;
-    Some(api.as_ref().is_ok_and(|api| api.failing.is_empty()))
 }

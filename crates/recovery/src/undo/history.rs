@@ -125,18 +125,24 @@ impl Attempt {
 
     /// Returns the revision at which the restored cluster started, if the restore bumped the revision.
     pub(super) fn restored_revision(&self) -> Option<i64> {
-        let restore = self.decision.as_ref()?.etcd.restore.as_ref()?;
+        let etcd = &self.decision.as_ref()?.etcd;
+        let Some(restore) = &etcd.restore else { return etcd.embedded.as_ref()?.revision };
         let from = self.snapshot().map_or(restore.revision_before, |file| file.revision);
         (restore.bump_revision > 0).then(|| from.saturating_add_unsigned(restore.bump_revision))
     }
 
     /// Whether this run and `other` used the same inventory.
     pub(super) fn shares_cluster(&self, other: &Self) -> bool {
-        let inventory = |call: &Invocation| -> Option<PathBuf> {
-            let path = Path::new(&call.directory).join(call.inventories.first()?);
-            Some(path.canonicalize().unwrap_or(path))
-        };
-        inventory(&self.call) == inventory(&other.call)
+        self.inventory() == other.inventory()
+    }
+
+    /// Whether this run used the first of these inventory sources.
+    pub(super) fn used(&self, sources: &[String]) -> bool {
+        self.inventory() == sources.first().map(|it| real_path(it.into()))
+    }
+
+    fn inventory(&self) -> Option<PathBuf> {
+        Some(real_path(Path::new(&self.call.directory).join(self.call.inventories.first()?)))
     }
 
     /// Whether this run completes `earlier` although it was not started by `resume`. That is the case if the same
@@ -150,6 +156,10 @@ impl Attempt {
         let same_work = self.call.playbooks == last.call.playbooks;
         last.stopped_early() && same_data && (same_work || first.change == Change::Data && recovers)
     }
+}
+
+fn real_path(path: PathBuf) -> PathBuf {
+    path.canonicalize().unwrap_or(path)
 }
 
 /// One round of a run: a recovery decision and the steps that were started for it.

@@ -11,7 +11,7 @@ use rrecover_ssh::{Command, Output, Pool, RunAs, files, quote};
 use std::time::Duration;
 
 /// The deadline for listing a host's items. `du` may have to read large directories from a busy disk.
-pub(super) const LISTING: Duration = Duration::from_secs(120);
+pub(crate) const LISTING: Duration = Duration::from_secs(120);
 /// The deadline for copying or removing a database, as in the playbooks.
 pub(super) const COPYING: Duration = Duration::from_mins(30);
 
@@ -27,6 +27,8 @@ pub enum ItemKind {
     Snapshot,
     /// The run's directory on the host. It holds the originals of the files that the run replaced.
     Files,
+    /// A backup or snapshot that was unpacked on this machine for a run that did not finish.
+    Opened,
 }
 
 impl ItemKind {
@@ -37,6 +39,7 @@ impl ItemKind {
             Self::Temporary => "temporary copy",
             Self::Snapshot => "snapshot",
             Self::Files => "kept files",
+            Self::Opened => "opened backup",
         }
     }
 }
@@ -146,7 +149,7 @@ impl Kept {
 }
 
 /// Reads a host's etcd layout as root.
-pub(super) async fn layout(
+pub(crate) async fn layout(
     pool: &Pool,
     host: &str,
     declared: &EtcdPaths,
@@ -157,7 +160,7 @@ pub(super) async fn layout(
 }
 
 /// Runs a command as root. Fails only if the command could not be run, not on a non-zero exit code.
-pub(super) async fn send(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
+pub(crate) async fn send(pool: &Pool, host: &str, command: Command) -> Result<Output, String> {
     let run_as = pool.run_as(host).or_else(|| Some(RunAs::default()));
     let connection = pool.connect(host).await.map_err(|error| error.to_string())?;
     connection.run(command.run_as(run_as)).await.map_err(|error| error.to_string())

@@ -38,6 +38,7 @@ for run in "$runs"/[0-7]?????????????????????????; do
 	for path in "$run"/*; do
 		case $path in
 		*/etcd-snapshot.db | */etcd-snapshot-given.db) item snapshot "$path" ;;
+		*.original) ;;
 		*) [ ! -e "$path" ] || files=$((${files:-0} + $(size "$path"))) ;;
 		esac
 	done

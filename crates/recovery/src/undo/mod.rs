@@ -11,7 +11,8 @@ mod database;
 mod erase;
 mod files;
 mod history;
-mod kept;
+pub(crate) mod kept;
+mod local;
 mod permanent;
 mod salvage;
 #[cfg(test)]
@@ -28,10 +29,9 @@ use super::session::Session;
 use super::shared::SharedState;
 use history::{Change, Operation, UNDO};
 use rrecover_base::error::{Failure, Kind};
+use rrecover_model::decision::Decision;
 use rrecover_playbook::event::Event;
-use rrecover_playbook::inventory::{Inventory, Variable};
 use rrecover_playbook::journal::{self, Invocation};
-use rrecover_playbook::plan::HostScopes;
 use rrecover_playbook::playbook::{Means, Playbook};
 use rrecover_ssh::Pool;
 use serde_json::Value;
@@ -125,9 +125,9 @@ pub(super) fn last_line(directory: &Path) -> Option<String> {
     let history = History::of(journal::list(root).ok()?);
     let main = history.find(run).map(Operation::main).filter(|main| main.change == Change::Data)?;
     // A restore on empty hosts has replaced nothing.
-    let etcd = &main.decision.as_ref()?.etcd;
+    let Decision { etcd, diagnosis, .. } = main.decision.as_ref()?;
     let had_data = etcd.survivor.is_some() || etcd.salvage.is_some() || !etcd.retire.is_empty();
-    (etcd.restore.is_none() || had_data).then_some(())?;
+    (had_data || (etcd.embedded.is_some() && diagnosis.revision.is_some())).then_some(())?;
     history.advice(run)
 }
 
@@ -167,11 +167,7 @@ impl Undo<'_> {
             pool.close().await;
             return prepared.map(|_| 0);
         };
-        let variables = variables.into_iter();
-        let variables = variables.map(|(name, value)| (name.to_owned(), Variable::new(value)));
-        let inventory = Inventory::clone(&session.inventory).with_extra_vars(variables.collect());
-        session.inventory = Arc::new(inventory);
-        session.scopes = HostScopes::new(&session.inventory, &session.run_id);
+        session.set_variables(variables);
         session.snapshot_origin = Some(format!("the data from before run {}", self.id()));
         session.kept_database =
             database.and(temporary.as_ref()).map(|it| it.path().display().to_string());
@@ -179,6 +175,8 @@ impl Undo<'_> {
         let selection = Selection { playbooks, ..Selection::default() };
         let mut run = Run::through(session, vec![playbook], selection, options, operator)?;
         (run.state, run.remarks) = (state, remarks);
+        run.brings_fault_back =
+            self.operation.attempts().any(|it| !it.repairs.is_empty() || it.salvage.is_some());
         run.play_on(pool).await
     }
 

@@ -17,10 +17,8 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
             return Some(refused(message).hint(steps));
         }
         (Change::Permanent, Some(decision)) => permanent(decision),
-        (Change::Data, Some(decision))
-            if decision.etcd.restore.is_none() && main.salvage.is_none() =>
-        {
-            vec![by_distribution(decision, operation.id())]
+        (Change::Data, Some(decision)) if decision.etcd.by_installer.is_some() => {
+            vec![by_distribution(decision)]
         }
         _ => return None,
     };
@@ -34,17 +32,10 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
 /// A description of the run's change, and the closest alternative to undoing it.
 type Reason = (String, String);
 
-fn by_distribution(decision: &Decision, run: &str) -> Reason {
+fn by_distribution(decision: &Decision) -> Reason {
     let why = (decision.distribution().strategy().advice)(Topic::NoUndo);
     let why = why.map_or_else(|| "the distribution restored etcd".to_owned(), |why| why.what);
-    let nearest = if decision.etcd.embedded.is_some() {
-        format!(
-            "the old data is next to etcd's data directory, with the suffix `.rrecover-{run}`; to roll back to a snapshot \
-             that the server saved"
-        )
-    } else {
-        "to roll back to a backup from before the run".to_owned()
-    };
+    let nearest = "to roll back to a backup from before the run";
     (why, format!("{nearest}: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"))
 }
 

@@ -114,9 +114,6 @@ fn restores_by_a_distribution_and_of_events_are_not_offered_for_undo() {
     };
     for (decision, named) in [
         (events, "events"),
-        (of("k3s", json!({ "embedded": { "reset": "node1", "join": [] } })), "k3s"),
-        // Journals of earlier releases do not name it.
-        (of("", json!({ "embedded": { "reset": "node1", "join": [] } })), "the distribution"),
         (of("ocp4", json!({ "by_installer": { "host": "node1", "stop": [] } })), "OpenShift"),
     ] {
         let journals = Journals::new();

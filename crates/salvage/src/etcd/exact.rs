@@ -75,6 +75,12 @@ pub(super) fn from_commit(
         let other = "the write-ahead log has none of the database's last writes";
         return Ok(Err(if tree.holes.is_empty() && is_intact { other } else { what }.to_owned()));
     };
+    // The compacted part has gaps anyway, so an outdated page there can lack its last records without any sign.
+    if root.compacting > 0 && tree.holes.iter().any(|it| it.is_stale) {
+        return Ok(Err(
+            "pages are outdated, and those older than the write-ahead log may be too".to_owned()
+        ));
+    }
     let table = store.table(records.iter().copied());
     let mut conditions = Conditions::of(store, &buckets, &table);
     for earlier in *log.indexes().start()..=index {

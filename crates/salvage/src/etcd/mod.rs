@@ -11,6 +11,7 @@ mod members;
 mod page;
 mod replay;
 mod request;
+mod revision;
 mod scan;
 mod store;
 #[cfg(test)]
@@ -18,6 +19,8 @@ mod store;
 mod tests;
 mod tree;
 mod write;
+
+pub use self::revision::raise_revision;
 
 use self::log::Log;
 use self::scan::{Root, Scan};

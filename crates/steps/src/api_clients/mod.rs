@@ -20,6 +20,7 @@ const DEADLINE: u64 = 90;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("server"),
+    Parameter::optional("state").one_of(&["present", "reverted"]),
     Parameter::optional("gone"),
     Parameter::optional("verify"),
     Parameter::optional("deadline"),
@@ -49,11 +50,13 @@ impl Module for ApiClients {
             .filter(|it| **it != server)
             .map(|it| it.replace('[', r"\[").replace('.', r"\."));
         let layout = kube_layout(context, args).await?;
-        if args.boolean("verify", true)? && !context.check {
+        let reverts = args.text("state")?.is_some_and(|it| it == "reverted");
+        if args.boolean("verify", true)? && !context.check && !reverts {
             let limit = whole_number(args, "deadline")?.unwrap_or(DEADLINE);
             must_answer(context, &layout, &server, limit).await?;
         }
         let script = script_of(&layout)
+            .set("reverts", if reverts { "yes" } else { "" })
             .set("server", &server)
             .set("gone", &pattern.collect::<Vec<_>>().join("|"))
             .set("check", if context.check { "yes" } else { "no" })
@@ -64,6 +67,7 @@ impl Module for ApiClients {
         let verb = if context.check { "would point" } else { "pointed" };
         let outcome = match files.as_slice() {
             [] => Outcome::ok("no kubeconfig needs to change"),
+            files if reverts => Outcome::changed(format!("put {} back", files.join(", "))),
             files => Outcome::changed(format!("{verb} {} to {server}", files.join(", "))),
         };
         Ok(outcome.with("files", files))

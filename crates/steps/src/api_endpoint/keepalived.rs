@@ -1,10 +1,13 @@
 //! Keeps keepalived's configuration right for its host, and makes sure that only one host holds the virtual address.
 
 use super::Host;
+use crate::host_script::HostScript;
 use crate::peer_copy::read;
 use crate::{Context, ModuleError, Outcome};
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::kube::keepalived::{election, on_own_interface, with_peers};
+use rrecover_model::kube::keepalived::{
+    election, on_own_interface, with_peers, without_instances_of,
+};
 use rrecover_model::layout::KubeLayout;
 use rrecover_ssh::{Input, quote};
 use std::net::IpAddr;
@@ -65,6 +68,20 @@ impl Host<'_> {
             ["update", "updated"],
             &self.edit(|text| with_peers(text, &hosts, &own)).await?,
         ))
+    }
+
+    /// Lets a keepalived that has other instances give up only the API's addresses. Returns the files that it has changed.
+    pub(super) async fn give_up_addresses(&self) -> Result<Vec<String>, ModuleError> {
+        let addresses = self.lines("reading the virtual addresses", "virtual_endpoints").await?;
+        let without =
+            |text: &str| without_instances_of(text, &addresses).unwrap_or(text.to_owned());
+        let changed = self.edit(without).await?;
+        if !changed.is_empty() && !self.context.check {
+            let script = HostScript::default().set("given_up", &changed.join("\n"));
+            let wait = script.then(&format!("wait_until_moved {}", addresses.join(" ")));
+            self.lines("handing the virtual address over", wait.text()).await?;
+        }
+        Ok(changed)
     }
 
     /// Replaces interfaces that the host does not have.

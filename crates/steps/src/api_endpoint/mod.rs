@@ -40,7 +40,11 @@ impl Module for ApiEndpoint {
         match args.required_text("state")?.as_str() {
             "started" => host.start().await,
             "stopped" => {
-                Ok(host.outcome(["stop", "stopped"], &host.stop("holder|balancer").await?))
+                let edited = host.give_up_addresses().await?;
+                let stopped =
+                    host.stop(if edited.is_empty() { "holder|balancer" } else { "balancer" });
+                let edited = edited.iter().map(|path| format!("the API's instance in {path}"));
+                Ok(host.outcome(["stop", "stopped"], &Vec::from_iter(edited.chain(stopped.await?))))
             }
             "peers" => host.add_peers().await,
             _ => host.certify(&args.required_text("name")?).await,
@@ -80,6 +84,7 @@ impl Host<'_> {
     async fn start(&self) -> Result<Outcome, ModuleError> {
         let (args, mut names, mut peer) = (self.args, self.args.words("units")?, None);
         let context;
+        self.lines("putting keepalived's configuration back", "take_back").await?;
         if let Some(like) = given(args, "like")? {
             context = self.context.on(&like).await?;
             let like = Host { context: &context, args, layout: kube_layout(&context, args).await? };
@@ -139,8 +144,9 @@ impl Host<'_> {
     /// takes over. Returns their names.
     async fn stop(&self, roles: &str) -> Result<Vec<String>, ModuleError> {
         let pods = self.layout.pods.iter();
-        let holders =
-            pods.clone().filter(|pod| is_pod_of(pod, "keepalived") || is_pod_of(pod, "kube-vip"));
+        let holders = pods.clone().filter(|pod| {
+            (is_pod_of(pod, "keepalived") && roles.contains("holder")) || is_pod_of(pod, "kube-vip")
+        });
         let stop = HostScript::default()
             .set("roles", roles)
             .set("manifests", &holders.map(|pod| pod.path.as_str()).collect::<Vec<_>>().join("\n"))

@@ -1,7 +1,7 @@
 # shellcheck shell=sh
 # Starts and stops the services of the endpoint. Requires endpoint.sh. With `check` set to yes, nothing is changed.
 # `directory` is where this run keeps files.
-: inputs "${check-} ${directory-} ${manifest_dir-} ${manifests-} ${of_pods-} ${permanent-} ${roles-} ${units-}"
+: inputs "${api_port-} ${check-} ${directory-} ${given_up-} ${manifest_dir-} ${manifests-} ${of_pods-} ${permanent-} ${roles-} ${units-}"
 
 # held ADDRESS...: prints `ADDRESS/LENGTH dev INTERFACE` for each of these addresses that the host has.
 held() { for address; do ip -o address show to "$address" 2>/dev/null | awk '{ print $4, "dev", $2 }'; done; }
@@ -36,11 +36,34 @@ start_units() {
 	done
 }
 
-# Stops the pods of `manifests` and the units whose role matches `roles`, keepalived first, and prints their names. A virtual address that is
-# still there afterwards is removed, unless it is `permanent`: the host would go on answering for it.
+# has_other_uses NAME: succeeds if a load balancer has servers besides one list of API servers.
+has_other_uses() {
+	balancer_files "$1" | while IFS= read -r path; do
+		upstreams "$path" '[0-9]+' | grep -v ":$api_port;*\$"
+	done | grep -q .
+}
+
+# wait_until_moved ADDRESS...: notes the files `given_up` for take_back, and waits until the host has none of the addresses.
+wait_until_moved() {
+	printf '%s\n' "$given_up" >"$directory/endpoint/given-up"
+	end=$(($(date +%s) + 60))
+	while [ -n "$(held "$@")" ] && [ "$(date +%s)" -lt "$end" ]; do sleep 1; done
+}
+
+# Gives keepalived the files back from which this run has removed the API's instance.
+take_back() {
+	[ "$check" = no ] && [ -e "$directory/endpoint/given-up" ] || return 0
+	while IFS= read -r path; do cat "$directory/endpoint/${path##*/}" >"$path" || return; done <"$directory/endpoint/given-up"
+	rm "$directory/endpoint/given-up"
+	pkill -HUP -o -x keepalived || :
+}
+
+# Stops the pods of `manifests` and the units whose role matches `roles`, keepalived first, and prints their names. A load
+# balancer with other uses keeps running. A virtual address that is still there afterwards is removed, unless it is
+# `permanent`: the host would go on answering for it.
 # shellcheck disable=SC2046,SC2086 # addresses and names without spaces
 stop_units() {
-	found=$(endpoint_units 'active|enabled' | grep -E "^($roles) " | sort -r | cut -d ' ' -f 2)
+	found=$(endpoint_units 'active|enabled' | grep -E "^($roles) " | sort -r | while read -r _ name; do has_other_uses "$name" || echo "$name"; done)
 	set -- $({ virtual_endpoints && for name in $of_pods; do addresses_of "$name"; done; } | grep -vxF -e "$permanent")
 	for name in $manifests $found; do printf '%s\n' "${name##*/}"; done
 	[ "$check" = no ] || return 0

@@ -133,8 +133,8 @@ async fn create(
     }
     write(context, config, settings).await?;
     write(context, path, manifest).await?;
-    let pod = Pod { proxy, wait: whole_number(args, "deadline")?.unwrap_or(WAIT) };
-    match pod.restart(context).await {
+    let pod = Pod { proxy, restarts: true, wait: whole_number(args, "deadline")?.unwrap_or(WAIT) };
+    match pod.load(context).await {
         Ok(()) => Ok(Outcome::changed(format!("wrote and started {name}")).with("found", true)),
         Err(ModuleError::Transport(error)) => Err(error.into()),
         Err(error) => {

@@ -26,8 +26,16 @@ pub(super) struct ApiProxy;
 /// Seconds to wait for the kubelet to restart the proxy. The first restart is immediate; later ones have a back-off.
 const WAIT: u64 = 120;
 
-/// Reloads the unit `$SERVICE`. Open connections stay with the old process.
-const RELOAD: &str = r#"systemctl reload "$SERVICE" || systemctl restart "$SERVICE""#;
+/// Reloads the unit `$SERVICE`, unless its author has not said how. Open connections stay with the old process.
+const RELOAD: &str = r#"systemctl reload-or-restart "$SERVICE""#;
+
+/// Fails with 3 if none of the `new` API servers accepts a connection from this host, although one of the `old` does.
+const TRY: &str = r#"any() { for server; do timeout 5 openssl s_client -connect "$server" </dev/null 2>/dev/null | grep -q ^CONNECTED && return; done; }
+any $new || ! any $old || {
+	echo "this host reaches none of the API servers $new, so its proxy keeps $old" >&2
+	echo "check their addresses in the inventory, and the firewall, then run the same command again" >&2
+	exit 3
+}"#;
 
 /// Prints `UNIT PATH` of the running load balancer and its list of API servers. A host that is no node may not know
 /// their port, so haproxy counts even without such a list.
@@ -73,9 +81,14 @@ impl Module for ApiProxy {
         if !is_new && (service || !is_outdated(context, proxy, &path).await?) {
             return Ok(Outcome::ok(format!("{path} is up to date")).with("found", true));
         }
-        let would = if context.check { "would restart" } else { "restarted" };
+        let verb = match (context.check, restart && !service) {
+            (true, true) => "would restart",
+            (true, false) => "would reload",
+            (false, true) => "restarted",
+            (false, false) => "reloaded",
+        };
         let unit = if service { proxy.process() } else { "" };
-        let message = format!("{would} {}", if service { unit } else { proxy.pod() });
+        let message = format!("{verb} {}", if service { unit } else { proxy.pod() });
         let mut outcome = Outcome::changed(message).with("found", true);
         if context.diff {
             outcome.diff = super::diff::lines(&path, &before, &after);
@@ -83,7 +96,9 @@ impl Module for ApiProxy {
         if context.check {
             return Ok(outcome);
         }
-        let pod = Pod { proxy, wait: whole_number(args, "deadline")?.unwrap_or(WAIT) };
+        let wait = whole_number(args, "deadline")?.unwrap_or(WAIT);
+        let pod = Pod { proxy, wait, restarts: restart };
+        must_reach_one(context, proxy, [&before, &after]).await?;
         let was_up = after != before && !service && pod.is_up(context).await?;
         if after != before {
             replace(context, args, &path, &after, unit).await?;
@@ -94,42 +109,70 @@ impl Module for ApiProxy {
         if service {
             return Ok(outcome);
         }
-        match pod.restart(context).await {
-            Ok(()) => pod.update_checksum(context, args, &path).await.map(|()| outcome),
-            // The connection was lost, so it is unknown whether the proxy runs.
-            Err(ModuleError::Transport(error)) => Err(error.into()),
-            Err(error) if was_up => {
-                // Roll back: without the proxy, this host's kubelet cannot reach any API server.
-                replace(context, args, &path, &before, unit).await?;
-                let name = proxy.pod();
-                Err(ModuleError::Failed(match pod.restart(context).await {
-                    Ok(()) => {
-                        format!("{error}; the old {path} was restored, and {name} runs again")
-                    }
-                    Err(why) => {
-                        format!(
-                            "{error}; the old {path} was restored, but {name} is not running: {why}"
-                        )
-                    }
-                }))
-            }
-            Err(error) => Err(error),
-        }
+        pod.apply(context, args, &path, was_up.then_some(&before)).await.map(|()| outcome)
     }
+}
+
+/// Refuses a configuration that drops all API servers which the proxy can reach.
+async fn must_reach_one(
+    context: &Context,
+    proxy: Proxy,
+    [before, after]: [&str; 2],
+) -> Result<(), ModuleError> {
+    let listed = |text| str::lines(text).filter_map(|line| proxy.address(line)).collect::<Vec<_>>();
+    let (mut old, mut new) = (listed(before), listed(after));
+    old.retain(|it| !new.contains(it));
+    let Some(port) = old.first().and_then(|it| it.rsplit(':').next()) else { return Ok(()) };
+    new.retain(|it| it.rsplit(':').next() == Some(port));
+    let script = HostScript::default().set("new", &new.join(" ")).set("old", &old.join(" "));
+    script
+        .then("set -f")
+        .then(TRY)
+        .run(context, "trying the API servers", "openssl")
+        .await
+        .map(drop)
 }
 
 struct Pod {
     proxy: Proxy,
     /// Seconds to wait for the kubelet to restart the pod.
     wait: u64,
+    /// Whether the task asks for a restart, rather than a reload.
+    restarts: bool,
 }
 
 impl Pod {
+    /// Lets the proxy use the file at `path`. If it does not, it gets back the text with which it `worked`.
+    async fn apply(
+        &self,
+        context: &Context,
+        args: &Args,
+        path: &str,
+        worked: Option<&String>,
+    ) -> Result<(), ModuleError> {
+        let (error, before) = match (self.load(context).await, worked) {
+            (Ok(()), _) => return self.update_checksum(context, args, path).await,
+            // If the connection was lost, it is unknown whether the proxy runs.
+            (Err(error @ ModuleError::Transport(_)), _) | (Err(error), None) => return Err(error),
+            (Err(error), Some(before)) => (error, before),
+        };
+        // Without the proxy, this host's kubelet cannot reach any API server.
+        replace(context, args, path, before, "").await?;
+        let name = self.proxy.pod();
+        Err(ModuleError::Failed(match self.load(context).await {
+            Ok(()) => format!("{error}; the old {path} was restored, and {name} runs again"),
+            Err(why) => {
+                format!("{error}; the old {path} was restored, but {name} is not running: {why}")
+            }
+        }))
+    }
+
     fn script(&self) -> HostScript {
         HostScript::default()
             .set("PROCESS", self.proxy.process())
             .set("WAIT", &self.wait.to_string())
             .then(&container_script())
+            .then(include_str!("reload.sh"))
     }
 
     async fn is_up(&self, context: &Context) -> Result<bool, ModuleError> {
@@ -151,13 +194,15 @@ impl Pod {
         script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
     }
 
-    /// Restarts the proxy and checks that it stays up: with an invalid configuration it exits immediately.
-    async fn restart(&self, context: &Context) -> Result<(), ModuleError> {
+    /// Reloads the proxy if it can. Otherwise restarts it, and checks that it stays up: with an invalid configuration it
+    /// exits immediately.
+    async fn load(&self, context: &Context) -> Result<(), ModuleError> {
         let stays =
             "running=$(mains); sleep 2; [ -n \"$running\" ] && [ \"$(mains)\" = \"$running\" ]";
-        let what = format!("restarting {}", self.proxy.pod());
-        let script = self.script().then("restart || exit 1").then(stays);
-        script.run(context, &what, "kill -TERM").await.map(drop)
+        let what = format!("loading the configuration of {}", self.proxy.pod());
+        let reload = if self.restarts { "" } else { "reload; rc=$?; [ $rc = 2 ] || exit $rc" };
+        let script = self.script().then(reload).then("restart || exit 1").then(stays);
+        script.run(context, &what, "kill").await.map(drop)
     }
 }
 
@@ -198,14 +243,15 @@ async fn look(
     }
 }
 
-/// Returns whether the proxy started before its configuration file last changed. Neither nginx nor haproxy reloads the
+/// Returns whether the proxy last read its configuration file before that changed. Neither nginx nor haproxy reloads the
 /// file by itself.
 async fn is_outdated(context: &Context, proxy: Proxy, path: &str) -> Result<bool, ModuleError> {
     let script = HostScript::default()
         .set("PROCESS", proxy.process())
         .set("CONFIG", path)
         .then(&container_script())
-        .then("if started_before \"$CONFIG\"; then echo outdated; fi");
+        .then(include_str!("reload.sh"))
+        .then("if started_before \"$CONFIG\" last_reader; then echo outdated; fi");
     let output = script.run(context, "inspecting the API proxy's process", "cat").await?;
     Ok(output.stdout_text().contains("outdated"))
 }
@@ -227,7 +273,7 @@ async fn replace(
         .set("directory", &run_directory(context, args)?)
         .then(ENDPOINT)
         .then(include_str!("replace.sh"))
-        .then(if unit.is_empty() { "" } else { RELOAD });
+        .then(&if unit.is_empty() { String::new() } else { format!("{RELOAD} || put_back") });
     let input = Input::Bytes(text.as_bytes().to_vec().into());
     script.run_with(context, &format!("replacing {path}"), "cat", input).await.map(drop)
 }

@@ -13,6 +13,11 @@ mkdir -p -- "${new%/*}" "${old%/*}"
 [ -e "$old" ] || cp -p -- "$CONFIG" "$old"
 cat >"$new"
 
+put_back() {
+	cat "$old" >"$CONFIG"
+	exit 1
+}
+
 # Both validate only their whole configuration.
 if [ "$SERVICE" = haproxy ]; then
 	printf '%s\n' "$files" | grep -qxF -e "$CONFIG" || files=$CONFIG
@@ -24,5 +29,5 @@ if [ "$SERVICE" = haproxy ]; then
 	haproxy -c -q "$@"
 fi
 cat "$new" >"$CONFIG"
-[ "$SERVICE" != nginx ] || "$(command -v nginx || echo /usr/local/nginx/sbin/nginx)" -tq || { cat "$old" >"$CONFIG"; exit 1; }
+[ "$SERVICE" != nginx ] || "$(command -v nginx || echo /usr/local/nginx/sbin/nginx)" -tq || put_back
 rm -- "$new"

@@ -105,6 +105,10 @@ fn the_backends_of_another_cluster_or_port_are_left_alone() {
         ("upstream_file haproxy || echo none", "none\n"),
         ("rm other.cfg; upstream_file haproxy", "own.cfg\n"),
         ("upstreams own.cfg 6443", "|a 10.0.0.1:6443\n"),
+        (
+            "cat own.cfg other.cfg >both; upstreams both 6443",
+            "|a 10.0.0.1:6443\n|\n|a 110.0.0.1:6443\n",
+        ),
     ] {
         assert_eq!(shell(&format!("{site}\n{code}")), expected, "{code}");
     }

@@ -1,5 +1,8 @@
 //! Edits the list of API servers in a proxy's configuration, line by line.
 
+use rrecover_model::kube::upstreams::lists_with;
+use rrecover_model::url::host_of;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proxy {
     Nginx,
@@ -78,12 +81,12 @@ pub(crate) struct Server {
 pub(crate) enum ConfigError {
     #[error("the file has no `server HOST:PORT` line")]
     NoServers,
-    #[error("the file's `server HOST:PORT` lines are not in one block")]
+    #[error("this cluster's `server HOST:PORT` lines are not in one block")]
     Scattered,
 }
 
 /// Returns the configuration with exactly these API servers. A server that is already listed keeps its line. All other
-/// lines stay too, including servers on other ports: a load balancer may have other uses.
+/// lines stay too, including servers on other ports and in other lists: a load balancer may have other uses.
 pub(crate) fn with_servers(
     proxy: Proxy,
     text: &str,
@@ -93,18 +96,7 @@ pub(crate) fn with_servers(
     let port = |address: &str| address.rsplit_once(':').map(|(_, port)| port.to_owned());
     let ports: Vec<_> = servers.iter().map(|server| port(&server.address)).collect();
     let is_one = |line: &str| proxy.address(line).is_some_and(|at| ports.contains(&port(at)));
-    let places: Vec<usize> = (0..lines.len()).filter(|place| is_one(lines[*place])).collect();
-    let (Some(&first), Some(&last)) = (places.first(), places.last()) else {
-        return Err(ConfigError::NoServers);
-    };
-    // Only blank lines and comments may separate the server lines.
-    let foreign = |line: &&str| {
-        let line = line.trim();
-        !line.is_empty() && !line.starts_with('#') && !is_one(line)
-    };
-    if lines[first..=last].iter().any(foreign) {
-        return Err(ConfigError::Scattered);
-    }
+    let (first, last) = own_list(proxy, &lines, servers, is_one)?;
     let wanted = |line: &str| {
         proxy.address(line).is_none_or(|at| servers.iter().any(|server| server.address == at))
     };
@@ -122,6 +114,36 @@ pub(crate) fn with_servers(
         });
     }
     Ok([lines[..first].concat(), block.concat(), lines[last + 1..].concat()].concat())
+}
+
+/// Returns the first and the last line of the list that has one of `servers`, or else of the only list.
+fn own_list(
+    proxy: Proxy,
+    lines: &[&str],
+    servers: &[Server],
+    is_one: impl Fn(&str) -> bool,
+) -> Result<(usize, usize), ConfigError> {
+    // Only blank lines and comments may separate the lines of a list.
+    let is_setting =
+        |at: &usize| !lines[*at].trim().is_empty() && !lines[*at].trim().starts_with('#');
+    let settings: Vec<usize> = (0..lines.len()).filter(is_setting).collect();
+    let lists: Vec<&[usize]> =
+        settings.split(|at| !is_one(lines[*at])).filter(|it| !it.is_empty()).collect();
+    let listed = |list: &&[usize]| {
+        list.iter().filter_map(|at| proxy.address(lines[*at])).map(str::to_owned).collect()
+    };
+    let (addresses, names): (Vec<_>, Vec<_>) =
+        servers.iter().map(|it| (host_of(&it.address), &*it.name)).unzip();
+    let own = match (
+        &lists[..],
+        &lists_with(&Vec::from_iter(lists.iter().map(listed)), &addresses, &names)[..],
+    ) {
+        ([], _) => return Err(ConfigError::NoServers),
+        ([only], _) => only,
+        (_, [at]) => &lists[*at],
+        _ => return Err(ConfigError::Scattered),
+    };
+    Ok((own[0], own[own.len() - 1]))
 }
 
 #[cfg(test)]
@@ -198,6 +220,19 @@ mod tests {
         let none = "stream {\n  server {\n    listen 6443;\n  }\n}\n";
         assert_eq!(with_servers(Proxy::Nginx, none, &servers(&[1])), Err(ConfigError::NoServers));
         let two = format!("{HAPROXY}backend other\n  server x 10.0.0.9:6443\n");
-        assert_eq!(with_servers(Proxy::HaProxy, &two, &servers(&[1])), Err(ConfigError::Scattered));
+        for unclear in [&[5][..], &[1, 9]] {
+            assert_eq!(
+                with_servers(Proxy::HaProxy, &two, &servers(unclear)),
+                Err(ConfigError::Scattered)
+            );
+        }
+    }
+
+    #[test]
+    fn the_list_of_another_cluster_stays() {
+        let other = "backend other\n  server node1 10.9.0.1:6443\n";
+        let text = with_servers(Proxy::HaProxy, &format!("{other}{HAPROXY}"), &servers(&[1, 4]));
+        let new = "  server node4 10.0.0.4:6443 check check-ssl verify none\n";
+        assert_eq!(text.unwrap(), format!("{other}{HAPROXY}{new}"));
     }
 }

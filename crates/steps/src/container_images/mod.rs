@@ -5,6 +5,7 @@
 //! static pods (which the API may not list yet), DaemonSets and the pause container.
 
 mod archive;
+mod missing;
 mod supply;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -21,7 +22,10 @@ use rrecover_clients::kubectl::{self, Kubectl, node_name};
 use rrecover_ssh::Input;
 use serde_json::Value;
 use std::collections::BTreeSet;
+use std::fs::File;
+use std::io;
 use supply::{Runtime, Supply};
+use tempfile::NamedTempFile;
 
 pub(super) struct ContainerImages;
 
@@ -75,7 +79,7 @@ async fn export(context: Context, args: Args) -> Result<Option<Archive>, ModuleE
     Supply::plan(&context, &args).await?.export(&context).await
 }
 
-/// Imports a local image archive, such as one from a backup. Importing an existing image again is harmless.
+/// Imports a local image archive, such as one from a backup. A name that the host has stays as it is.
 async fn load(context: &Context, args: &Args, archive: &str) -> Result<Outcome, ModuleError> {
     if context.check {
         return Ok(Outcome::changed(format!("would load the images in `{archive}`")));
@@ -83,8 +87,20 @@ async fn load(context: &Context, args: &Args, archive: &str) -> Result<Outcome, 
     // The right client cannot be detected on a host that has no containers.
     let client = given(args, "client")?.unwrap_or_default();
     let runtime = Runtime::of(context, args, &client).await?;
-    let load = runtime.script.then("load");
-    let input = Input::File(archive.into());
+    let (from, images) = (archive.to_owned(), runtime.images);
+    let reduce = move || {
+        let mut copy = NamedTempFile::new()?;
+        let has = |name: &str| images.has(name);
+        let has_image = missing::copy_missing(&mut File::open(from)?, &mut copy, &has)?;
+        Ok(has_image.then_some(copy))
+    };
+    let copy = tokio::task::spawn_blocking(reduce).await.map_err(io::Error::other).flatten();
+    let failed =
+        |error| ModuleError::Failed(format!("cannot copy the images in `{archive}`: {error}"));
+    let Some(copy) = copy.map_err(failed)? else {
+        return Ok(Outcome::ok(format!("this host has all images in `{archive}`")));
+    };
+    let (load, input) = (runtime.script.then("load"), Input::File(copy.path().to_owned()));
     load.run_with(context, "importing images", "images import", input).await?;
     Ok(Outcome::changed(format!("loaded the images in `{archive}`")))
 }

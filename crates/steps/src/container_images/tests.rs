@@ -157,6 +157,30 @@ async fn what_the_peer_has_pulled_is_pulled_by_its_digest_or_else_copied() {
     }
 }
 
+#[test]
+fn an_import_moves_no_tag_that_the_host_has() {
+    let registry = Registry::start();
+    let (old, host) = (Containerd::start(&registry), Containerd::start(&registry));
+    for name in ["pause", "app"] {
+        registry.push(name, "old");
+        old.run(&format!("registry.test/{name}:1"));
+    }
+    let current = registry.push("app", "current").manifest;
+    host.run("registry.test/app:1");
+    let files = [(); 2].map(|()| tempfile::NamedTempFile::new().unwrap());
+    let [saved, reduced] = [&files[0], &files[1]].map(|it| it.path().display());
+    old.sh(&format!("save registry.test/pause:1 registry.test/app:1 >{saved}"));
+    let reduce = |has: &dyn Fn(&str) -> bool| {
+        let [mut from, mut to] = [&files[0], &files[1]].map(|it| it.reopen().unwrap());
+        super::missing::copy_missing(&mut from, &mut to, has).unwrap()
+    };
+    assert!(!reduce(&|_| true));
+    assert!(reduce(&|name| name == "registry.test/app:1"));
+    let listed = host
+        .sh(&format!("load <{reduced} >&2; ctr -n k8s.io images list | awk '{{ print $1, $3 }}'"));
+    assert!(listed.contains(&format!("app:1 {current}")) && listed.contains("pause:1"), "{listed}");
+}
+
 /// Several images are read from the content store, and a single one is exported.
 #[tokio::test]
 async fn images_with_a_compatible_second_platform_are_copied() {

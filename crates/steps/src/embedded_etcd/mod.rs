@@ -16,7 +16,7 @@ pub(super) struct EmbeddedEtcd;
 const START: &str = include_str!("start.sh");
 
 const PARAMETERS: &[Parameter] = &[
-    Parameter::required("state").one_of(&["held", "joined", "reset"]),
+    Parameter::required("state").one_of(&["emptied", "held", "joined", "reset"]),
     Parameter::optional("server"),
     Parameter::optional("token_file"),
     Parameter::optional("snapshot"),
@@ -38,8 +38,10 @@ impl Module for EmbeddedEtcd {
         });
         let server = servers.and_then(|one| one.conventions().server.as_ref());
         let unit = unit.as_deref().or(server.map(|server| server.unit)).unwrap_or_default();
-        if args.text("state").ok().flatten().is_some_and(|state| state == "held") {
-            return vec![format!("keep {unit} from starting without etcd's data")];
+        match args.text("state").ok().flatten().as_deref() {
+            Some("held") => return vec![format!("keep {unit} from starting without etcd's data")],
+            Some("emptied") => return vec![format!("stop the containers that {unit} has started")],
+            _ => {}
         }
         let program = server.map_or(unit, |server| server.command);
         let how = arguments(args).unwrap_or_default();
@@ -51,9 +53,14 @@ impl Module for EmbeddedEtcd {
         let data_dir = path_or(context, args, "data_dir", "etcd_data_dir", "")?;
         let state = args.required_text("state")?;
         let arguments = arguments(args)?;
-        let held = format!("{} does not create a cluster of its own", paths.unit);
-        if context.check && state == "held" {
-            return Ok(Outcome::changed(held));
+        let result = match state.as_str() {
+            "emptied" => format!("no container of {} runs", paths.unit),
+            "held" => format!("{} does not create a cluster of its own", paths.unit),
+            "reset" => "etcd is a new cluster of one member".to_owned(),
+            _ => "the server has joined the cluster".to_owned(),
+        };
+        if context.check && matches!(&*state, "emptied" | "held") {
+            return Ok(Outcome::changed(result));
         }
         if context.check {
             return Ok(Outcome::changed(format!("would start {} with {arguments}", paths.unit)));
@@ -74,11 +81,7 @@ impl Module for EmbeddedEtcd {
             .then(START)
             .run(context, "starting the server", &format!("systemctl start {}", paths.unit))
             .await?;
-        Ok(Outcome::changed(match state.as_str() {
-            "held" => &held,
-            "reset" => "etcd is a new cluster of one member",
-            _ => "the server has joined the cluster",
-        }))
+        Ok(Outcome::changed(result))
     }
 }
 

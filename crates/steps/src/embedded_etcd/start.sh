@@ -7,7 +7,7 @@
 #   snapshot   a snapshot to restore instead of the data, if any
 #   run        the run's id
 #   state      `reset`: become a new one-member cluster and exit; `joined`: join a cluster and keep running;
-#              `held`: only keep the server from starting without data
+#              `held`: only keep the server from starting without data; `emptied`: only stop the stopped server's containers
 #   token_file the file with the join token, if any
 #   arguments  the extra arguments
 : inputs "${aside-} ${data_dir-} ${kept-} ${run-} ${snapshot-} ${state-} ${token_file-} ${unit-}"
@@ -92,7 +92,7 @@ copy() {
 # Records what the cluster was restored from, for later runs.
 record() {
 	from=own
-	[ -z "$snapshot" ] || from="given $(sha256sum <"$snapshot" | cut -d ' ' -f 1)"
+	[ -z "$snapshot" ] || from="given $({ cat "$snapshot.original" 2>/dev/null || sha256sum <"$snapshot"; } | cut -d ' ' -f 1)"
 	mkdir -p /var/lib/rrecover/restored
 	printf '%s\n' "$data_dir" "$from" >"/var/lib/rrecover/restored/embedded-rr-$run"
 }
@@ -112,6 +112,7 @@ seconds=600
 
 case $state in
 held) hold ;;
+emptied) stop_processes server_container_processes ;;
 reset)
 	prepare_server
 	stop

@@ -25,7 +25,7 @@ take_lock
 from=own
 case $snapshot in
 */etcd-snapshot-given.db)
-	digest=$(sha256 <"$snapshot")
+	digest=$(cat "$snapshot.original" 2>/dev/null || sha256 <"$snapshot")
 	from="given ${digest%% *}"
 	;;
 esac

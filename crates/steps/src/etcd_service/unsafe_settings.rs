@@ -57,6 +57,7 @@ async fn find(
     let output = on_host
         .clone()
         .set("data_dir", &data_dir)
+        .then(&rrecover_probe::server_layout())
         .then(CANDIDATES)
         .then(include_str!("unsafe_settings.sh"))
         .run(context, "searching etcd's configuration", "grep")

@@ -9,6 +9,7 @@
 mod aside;
 mod commit;
 mod fetch;
+mod raise;
 mod verify;
 
 #[cfg(test)]
@@ -18,6 +19,7 @@ mod tests;
 pub use aside::snapshot_of_aside;
 pub(super) use commit::commit_script;
 
+use super::args::whole_number;
 use super::etcd_service::SERVICE;
 use super::host_script::{HostScript, given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
@@ -44,6 +46,7 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("source").one_of(&["auto", "file", "live", "proved", "stopped"]),
     Parameter::optional("src"),
     Parameter::optional("sha256"),
+    Parameter::optional("revision"),
     Parameter::optional("given"),
     Parameter::optional("skip_hash_check"),
     Parameter::optional("data_dir"),
@@ -176,7 +179,10 @@ impl<'a> Task<'a> {
         if self.context.check {
             return Ok(self.promise("would copy the snapshot to the host", &local));
         }
-        let changed = self.upload(&local, here).await?;
+        let (changed, digests) = match whole_number(self.args, "revision")? {
+            Some(revision) => (true, self.upload_raised(&local, here, revision).await?),
+            None => (self.upload(&local, here).await?, digests),
+        };
         let status = self.status(etcdctl::on_host(self.context, self.args).await?).await?;
         let verified = Verified::read(&self.file, &status, &digests)?;
         verified.digest_holds(self.args.boolean("skip_hash_check", false)?)?;

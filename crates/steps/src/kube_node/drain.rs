@@ -33,7 +33,7 @@ done
 /// Runs the drain. Before kubectl 1.20, `--delete-emptydir-data` was `--delete-local-data`, which was later removed.
 const DRAIN: &str = "\
 data=--delete-emptydir-data
-case $(kubectl drain --help 2>/dev/null) in
+case $($kubectl drain --help 2>/dev/null) in
 *\"$data\"*) ;;
 *) data=--delete-local-data ;;
 esac

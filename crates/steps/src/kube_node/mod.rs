@@ -32,6 +32,7 @@ const STATES: &[&str] = &[
     "looked_up",
     "present",
     "ready",
+    "renewing",
     "uncordoned",
 ];
 
@@ -61,7 +62,7 @@ const MEANT_FOR: &[(&str, &[&str])] = &[
     ("timeout", &["drained"]),
     ("retries", &["absent", "drained"]),
     ("delay", &["absent", "drained"]),
-    ("deadline", &["detached", "evicted_by_force", "ready"]),
+    ("deadline", &["detached", "evicted_by_force", "ready", "renewing"]),
     ("fenced", &["evicted_by_force"]),
 ];
 
@@ -104,6 +105,7 @@ impl Module for KubeNode {
             "looked_up" => task.look_up().await,
             "present" => task.present().await,
             "ready" => task.wait_ready().await,
+            "renewing" => task.wait_for_renewal().await,
             "uncordoned" => task.converge(&WantedNode::uncordoned()?).await,
             other => Err(wrong("state", format!("cannot be `{other}`"))),
         }
@@ -143,7 +145,7 @@ impl<'a> Task<'a> {
         }
         let text = "not known until the earlier steps have run";
         let outcome = Outcome::ok(format!("{text}: {answer}"));
-        let looks = ["detached", "looked_up", "ready"].contains(&state);
+        let looks = ["detached", "looked_up", "ready", "renewing"].contains(&state);
         let outcome = Outcome { changed: !looks, ..outcome };
         Ok(Some(if looks { nothing(outcome) } else { outcome }))
     }

@@ -12,6 +12,9 @@ use tokio::time::Instant;
 /// The default deadline in seconds. Kubespray tries 24 times, 5 s apart.
 const DEADLINE: u64 = 120;
 
+/// The default deadline for the renewal of a Lease in seconds. A kubelet renews it every 10 s.
+const RENEWAL: u64 = 60;
+
 /// How many seconds a CNI configuration that was just written may take to show in the node's status. The kubelet asks
 /// the runtime every 5 s, and reports every 10 s.
 const CNI_NOTICED: i64 = 30;
@@ -54,6 +57,19 @@ impl Task<'_> {
                 tokio::time::sleep_until(next).await;
             }
         }
+    }
+
+    /// Waits until the node's kubelet renews its Lease. The node stays `Ready` for a while after it has lost the API.
+    pub(super) async fn wait_for_renewal(&self) -> Result<Outcome, ModuleError> {
+        let deadline = self.seconds("deadline", RENEWAL)?;
+        let (end, first) = (Instant::now() + deadline, self.must_node().await?.heartbeat);
+        while !self.check && self.must_node().await?.heartbeat == first {
+            if Instant::now() >= end {
+                return Err(self.not_ready(deadline, "its kubelet has not renewed its Lease"));
+            }
+            tokio::time::sleep(POLL / 3).await;
+        }
+        Ok(Outcome::ok("renews its Lease"))
     }
 
     /// Returns the first heartbeat since which the node has had no CNI configuration, given the previous result. Only

@@ -1,6 +1,6 @@
 //! `kept_files`: restores the saved copies of the files that earlier runs replaced on this host.
 
-use super::{FROM_INPUT, RESTORE, RUNTIME, SYNC_DISKS, UNPACK, outcome, settings};
+use super::{FROM_INPUT, RESTORE, RUNTIME, SYNC_DISKS, UNPACK, checking, outcome, settings};
 use crate::host_script::HostScript;
 use crate::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
@@ -39,11 +39,7 @@ impl Module for KeptFiles {
 /// for each restored file whose services still need a restart after an interrupted run. To refuse, the script exits
 /// with code 3 and prints the reason and the remedy as the last lines of standard error.
 pub fn kept_files_that_differ(layout: &Layout, paths: &EtcdPaths, runs: &[String]) -> String {
-    let settings = HostScript::default()
-        .set("directory", "/var/lib/rrecover/check")
-        .set("check", "yes")
-        .then("only='' except=''");
-    script(settings, layout, paths, runs).text().to_owned()
+    script(checking().then("only='' except=''"), layout, paths, runs).text().to_owned()
 }
 
 fn script(settings: HostScript, layout: &Layout, paths: &EtcdPaths, runs: &[String]) -> HostScript {

@@ -32,9 +32,9 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("remote_dir"),
 ];
 
-/// Defines the shell function `archive` for [`UNPACK`] so that the archive is read from standard input.
 /// Defines the shell functions that move containerd's databases and images aside, and back. Requires [`SYNC_DISKS`].
 pub(crate) const RUNTIME: &str = include_str!("runtime.sh");
+/// Defines the shell function `archive` for [`UNPACK`] so that the archive is read from standard input.
 const FROM_INPUT: &str = "archive() { cat; }";
 const UNPACK: &str = include_str!("unpack.sh");
 const RESTORE: &str =
@@ -64,6 +64,18 @@ impl Module for RestoreFiles {
         let layout = etcdctl::layout(context, args).await?;
         Ok(outcome(&output, context, &layout, ["restore", "restored"]))
     }
+}
+
+/// Returns a read-only script that reads an archive from its standard input, and prints the lines of
+/// [`kept_files_that_differ`] for the files that `restore_files` would restore.
+pub fn saved_files_that_differ(only: &[String], except: &[&str]) -> String {
+    let script = checking().set("only", &only.join("\n")).set("except", &except.join("\n"));
+    script.then(FROM_INPUT).then(UNPACK).then(RESTORE).text().to_owned()
+}
+
+/// Starts a script that changes nothing.
+fn checking() -> HostScript {
+    HostScript::default().set("directory", "/var/lib/rrecover/check").set("check", "yes")
 }
 
 /// Unpacks the archive, replaces any changed addresses, and installs the files. Returns the output of `restore.sh`.

@@ -37,13 +37,13 @@ restart_with_kubelet() {
 	for pid in $running; do kill -KILL "$pid" 2>/dev/null || :; done
 }
 
-# Succeeds if a main process started before this file was last written, and so has not read its current contents. Both
-# times are whole seconds, so a difference of up to one second does not count.
+# started_before FILE [COMMAND]: succeeds if a main process, or one that the command prints, started before the file was
+# last written, and so has not read it. Both times are whole seconds, so a difference of up to one second does not count.
 started_before() {
 	boot=$(sed -n 's/^btime //p' /proc/stat)
 	second=$(getconf CLK_TCK 2>/dev/null || echo 100)
 	written=$(stat -L -c %Y -- "$1") || return 1
-	mains | while read -r _ start; do
+	"${2:-mains}" | while read -r _ start; do
 		[ "$((boot + start / second + 1))" -lt "$written" ] && echo x
 	done | grep -q x
 }

@@ -5,6 +5,7 @@ use super::{API, NOTHING, Scene, failing, healthy, with_lines};
 use rrecover_model::assess;
 use rrecover_model::chain::{Conclusion, conclude, is_settling, is_stuck};
 use rrecover_model::decide;
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{Action, MemberVerdict, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
@@ -91,7 +92,13 @@ fn a_credential_of_a_server_is_moved_aside_only_if_its_datastore_can_supply_it()
         (server.state, server.service.restarts, server.has_token) =
             (Unit::Activating, 3, has_token);
         server.service.exit = Some(Exit { status: None, error: Some(error.into()) });
-        let scene = Scene { wanted: WantedCluster { unattended: true, ..wanted }, status };
+        let scene = Scene {
+            wanted: WantedCluster {
+                consent: Consent { unattended: true, ..wanted.consent.clone() },
+                ..wanted
+            },
+            status,
+        };
         assert_says(&scene, &["/s/passwd"]);
         [scene.confirming(&[]).len(), scene.confirming(&["/s/passwd"]).len()]
     };
@@ -139,7 +146,7 @@ fn without_a_source_of_its_images_etcd_is_not_started() {
     let mut scene = scene.with_backup();
     scene.wanted.saved_files.as_mut().unwrap().images =
         [("cp1".into(), "/images.tar".into())].into();
-    assert!(scene.confirming(&[])[0].starts_with("import the images of the newest backup"));
+    assert!(scene.confirming(&[])[0].starts_with("import the images that it lacks"));
     let other = HostArchive { machine: Some("s390x".into()), ..HostArchive::default() };
     scene.wanted.saved_files.as_mut().unwrap().programs = vec![other];
     assert_eq!(decide(&scene.wanted, &scene.status).unwrap_err().rule, "I-03");
@@ -321,7 +328,7 @@ fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
 #[test]
 fn a_repair_is_not_waited_for_once_etcd_fails_on_damaged_data() {
     let Scene { mut wanted, mut status } = Scene::of("etcd with an unknown flag");
-    wanted.repaired.extend(Scene::of("etcd with an unknown flag").offered());
+    wanted.progress.repaired.extend(Scene::of("etcd with an unknown flag").offered());
     assert!(is_settling(&wanted, &status));
     let salvage = Salvage { damage: vec!["a page is lost".into()], ..Salvage::default() };
     status.hosts["node1"].etcd.as_mut().unwrap().salvage = Some(salvage.into());
@@ -336,6 +343,6 @@ fn a_run_waits_for_a_crash_loop_only_after_a_change() {
     let mut edited = scene.clone();
     edited.facts().logged_pods.insert(API.into(), (String::new(), 0));
     assert!(!is_stuck(&edited.wanted, &edited.status));
-    scene.wanted.started.push("node1".into());
+    scene.wanted.progress.started.push("node1".into());
     assert!(!is_stuck(&scene.wanted, &scene.status));
 }

@@ -249,7 +249,7 @@ fn an_encryption_configuration_has_to_have_the_key_that_is_in_use() {
 #[test]
 fn older_data_is_not_used_either_once_its_repair_has_failed() {
     let mut scene = Scene::of("kubelet stopped").with_data("/restored", 200);
-    scene.wanted.repaired.extend(scene.offered());
+    scene.wanted.progress.repaired.extend(scene.offered());
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert_eq!(scene.confirming(&["/var/lib/etcd"]), ["node1"]);
 }

@@ -2,6 +2,7 @@
 
 use super::super::sweep_tests::recorded_on;
 use super::{NOTHING, Scene};
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::status::EtcdHost;
@@ -64,7 +65,13 @@ fn a_sole_member_needs_a_peer_key_that_matches_and_that_it_can_read() {
 #[test]
 fn a_peer_certificate_must_be_accepted_in_both_directions() {
     let (wanted, status) = recorded_on("kubeadm-3", "nothing");
-    let scene = Scene { wanted: WantedCluster { unattended: true, ..wanted }, status };
+    let scene = Scene {
+        wanted: WantedCluster {
+            consent: Consent { unattended: true, ..wanted.consent.clone() },
+            ..wanted
+        },
+        status,
+    };
     let mut scene = renewed_in(scene, &["peer.crt"]);
     assert_eq!(unread(&scene), NOTHING);
 

@@ -4,6 +4,7 @@ use super::super::sweep_tests::recorded;
 use rrecover_formats::kube_object::encryption_key;
 use rrecover_model::chain::records;
 use rrecover_model::decide;
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{HostRepair, Refusal, SnapshotFile, WantedCluster};
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::facts::{Exit, NodeFacts, PodManifest};
@@ -51,7 +52,13 @@ pub(super) fn healthy(pod: &str) -> String {
 impl Scene {
     pub(in crate::cli::diagnose) fn of(fault: &str) -> Self {
         let (wanted, status) = recorded(fault);
-        let mut scene = Self { wanted: WantedCluster { unattended: true, ..wanted }, status };
+        let mut scene = Self {
+            wanted: WantedCluster {
+                consent: Consent { unattended: true, ..wanted.consent.clone() },
+                ..wanted
+            },
+            status,
+        };
         for pod in scene.facts().manifests.iter_mut().filter(|it| it.error.is_none()) {
             *pod = manifest(&pod.path, &text_of(pod));
         }
@@ -98,8 +105,13 @@ impl Scene {
     /// Returns what `--yes` with these names does: its repairs, and the members that it starts.
     pub(super) fn confirming(&self, names: &[&str]) -> Vec<String> {
         let confirmed_repairs = names.iter().map(ToString::to_string).collect();
-        let decision =
-            decide(&WantedCluster { confirmed_repairs, ..self.wanted.clone() }, &self.status);
+        let decision = decide(
+            &WantedCluster {
+                consent: Consent { confirmed_repairs, ..self.wanted.consent.clone() },
+                ..self.wanted.clone()
+            },
+            &self.status,
+        );
         let all = decision.into_iter().flat_map(|it| {
             assert_eq!(it.etcd.restore, None);
             it.repairs.into_iter().map(|repair| repair.what).chain(it.etcd.start)
@@ -116,8 +128,13 @@ impl Scene {
 
     /// Returns the first repair that the prompt would offer.
     pub(super) fn offered(&self) -> Option<HostRepair> {
-        let decision =
-            decide(&WantedCluster { unattended: false, ..self.wanted.clone() }, &self.status);
+        let decision = decide(
+            &WantedCluster {
+                consent: Consent { unattended: false, ..self.wanted.consent.clone() },
+                ..self.wanted.clone()
+            },
+            &self.status,
+        );
         decision.ok()?.repairs.into_iter().next()
     }
 }

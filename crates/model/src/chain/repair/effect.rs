@@ -9,8 +9,10 @@ use crate::decision::{HostRepair, RepairAction, Source};
 use crate::env_file::EnvFile;
 use crate::guard::repair::{Effect, Settings, Start};
 use crate::kube::adapt::{adapted, file_name, without_flag};
+use crate::kube::endpoint::is_pod_of;
 use crate::kube::facts::MISSING;
 use crate::kube::last_ran::{PodSpec, damaged, settings_of};
+use crate::kube::status::ROUNDED;
 use crate::paths::Deployment;
 use crate::status::Unit;
 
@@ -74,7 +76,7 @@ fn unread(
             Pod::ALL.into_iter().filter(is_restarted).map(|it| (it.name(), node.unread_by(it))),
         );
     }
-    let earlier = host.cluster.wanted.repaired.iter().filter(|it| it.host == host.name);
+    let earlier = host.cluster.wanted.progress.repaired.iter().filter(|it| it.host == host.name);
     let repairs: Vec<_> = earlier.chain(beside).chain([repair]).collect();
     let is_vetted = |process: &str, path: &String| {
         // The process fails with the kubeconfig that it has read, and the probe has succeeded with this one.
@@ -263,17 +265,26 @@ fn pending_edits(node: &Node<'_>, repair: &HostRepair) -> Vec<(String, String)> 
             && !(*pod == Pod::Etcd && node.kube.facts.etcd_stopped)
             && node.kube.facts.containers.contains_key(pod.name())
     };
-    let why = |pod: Pod| {
-        format!(
-            "the kubelet stops the running {}, whose manifest was removed or edited",
-            pod.name()
-        )
+    let of_control_plane = Pod::ALL.into_iter().filter(is_stopped);
+    let of_control_plane =
+        of_control_plane.filter_map(|it| Some((node.manifest_path(it)?, it.name())));
+    let why = |name| {
+        format!("the kubelet stops the running {name}, whose manifest was removed or edited")
     };
-    Pod::ALL
-        .into_iter()
-        .filter(|pod| starts && is_stopped(pod))
-        .filter_map(|pod| Some((node.manifest_path(pod)?, why(pod))))
-        .collect()
+    let all = of_control_plane.chain(edited_endpoint_pods(node)).filter(|_| starts);
+    all.map(|(path, name)| (path, why(name))).collect()
+}
+
+/// Returns each manifest of the endpoint that was written after its process had started, with that process's name.
+fn edited_endpoint_pods(node: &Node<'_>) -> impl Iterator<Item = (String, &'static str)> {
+    let (facts, processes) = (&node.kube.facts, &node.kube.processes);
+    facts.manifests.iter().filter_map(move |pod| {
+        let name = ["haproxy", "keepalived", "kube-vip", "nginx"]
+            .into_iter()
+            .find(|it| is_pod_of(pod, it))?;
+        (*facts.changed.get(&pod.path)? > processes.get(name)? + ROUNDED)
+            .then(|| (pod.path.clone(), name))
+    })
 }
 
 /// Finds a restore by hand whose edit of etcd's manifest has failed. Reverting the edit would abandon that restore.

@@ -11,6 +11,7 @@ mod fit;
 mod manifests;
 mod pods;
 mod ports;
+mod restored;
 mod runtime;
 mod scope;
 #[cfg(test)]
@@ -18,6 +19,7 @@ mod tests;
 mod units;
 
 pub(super) use self::contents::encryption_configuration;
+pub use self::restored::{FileObjection, objections_to_files};
 
 use self::scope::Scope;
 use super::finding::{Fault, Link, Pod};
@@ -194,7 +196,7 @@ fn offer(host: &Host<'_>, fault: &mut Fault, planned: &[HostRepair]) {
     };
     let mut repairs = vet(planned);
     // A restart can count on another repair only if both are certain to be made.
-    let names = &host.cluster.wanted.confirmed_repairs;
+    let names = &host.cluster.wanted.consent.confirmed_repairs;
     if repairs.len() < planned.len() || repairs.iter().any(|it| it.consent != repairs[0].consent) {
         repairs.retain(|it| it.is_confirmed(names));
         repairs = vet(&repairs);
@@ -228,7 +230,12 @@ pub(crate) fn confirming<'n>(names: impl Iterator<Item = &'n str>) -> Option<Str
 }
 
 fn was_tried(cluster: &KubeView<'_>, repair: &HostRepair) -> bool {
-    cluster.wanted.repaired.iter().any(|tried| tried.host == repair.host && tried.fix == repair.fix)
+    cluster
+        .wanted
+        .progress
+        .repaired
+        .iter()
+        .any(|tried| tried.host == repair.host && tried.fix == repair.fix)
 }
 
 /// Returns a repair that writes `text`. Without `permissions`, only root can read the file.

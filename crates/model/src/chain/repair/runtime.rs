@@ -97,6 +97,6 @@ pub(super) fn saved_images(host: &Host<'_>, wanted: &str) -> Option<HostRepair> 
         !is_node && saved.hosts.get(*of).is_some_and(|it| it.pods().any(|pod| pod.name == "etcd"))
     });
     let archive = of_member.or(saved.images.first()).filter(|_| fits)?.1.clone();
-    let what = format!("import the images of the newest backup, to get {wanted}");
+    let what = format!("import the images that it lacks from the newest backup, to get {wanted}");
     Some(HostRepair::new(&host.name, what, RepairAction::SavedImages { archive }))
 }

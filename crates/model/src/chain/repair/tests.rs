@@ -54,6 +54,26 @@ fn a_healthy_cluster_needs_no_repair() {
 }
 
 #[test]
+fn a_kubelet_is_started_only_by_name_if_it_would_replace_a_load_balancer() {
+    let path = "/etc/kubernetes/manifests/kube-vip.yaml";
+    let consent = |written| {
+        let cluster = whole().host("w1", |kube| {
+            kube.kubelet = Unit::Inactive;
+            kube.facts.static_pod_path = Some("/etc/kubernetes/manifests".into());
+            kube.facts.manifests.push(PodManifest {
+                path: path.into(),
+                name: "kube-vip".into(),
+                ..PodManifest::default()
+            });
+            kube.facts.changed.insert(path.into(), written);
+            kube.processes.insert("kube-vip".into(), 1000);
+        });
+        planned(&cluster).remove(0).consent
+    };
+    assert_eq!([consent(900), consent(1100)], [None, Some(path.to_owned())]);
+}
+
+#[test]
 fn a_masked_unit_is_unmasked_and_a_stopped_one_is_started() {
     let cluster = whole().host("w1", |kube| kube.kubelet = Unit::Inactive).host("w2", |kube| {
         kube.kubelet = Unit::Inactive;
@@ -141,18 +161,18 @@ fn a_unit_that_uses_the_port_is_stopped_with_consent_unless_it_is_essential() {
 #[test]
 fn no_repair_is_tried_twice() {
     let mut cluster = without("/var/lib/kubelet/config.yaml");
-    cluster.wanted.repaired = planned(&cluster);
-    assert_eq!((cluster.wanted.repaired.len(), planned(&cluster)), (1, Vec::new()));
+    cluster.wanted.progress.repaired = planned(&cluster);
+    assert_eq!((cluster.wanted.progress.repaired.len(), planned(&cluster)), (1, Vec::new()));
 }
 
 #[test]
 fn yes_alone_does_not_turn_swap_off() {
     let mut cluster =
         whole().host("c1", |kube| exits(kube, "running with swap on is not supported"));
-    cluster.wanted.unattended = true;
+    cluster.wanted.consent.unattended = true;
     let refusal = decide(&cluster.wanted, &cluster.status).unwrap_err();
     assert!(refusal.way_out[0].contains("-e rr_repair=swap"), "{refusal:?}");
-    cluster.wanted.confirmed_repairs = vec!["swap".into()];
+    cluster.wanted.consent.confirmed_repairs = vec!["swap".into()];
     assert_eq!(
         decide(&cluster.wanted, &cluster.status).unwrap().repairs[0].fix,
         RepairAction::SwapOff

@@ -30,8 +30,9 @@ pub(super) fn every_lab() -> Vec<(&'static str, Lab)> {
     ];
     let mut labs = tables.concat();
     for (_, lab) in &mut labs {
-        (lab.wanted.snapshot, lab.wanted.limit, lab.wanted.unattended) = (None, None, false);
-        (lab.wanted.goal, lab.wanted.trust_declared) = (Goal::Recover, false);
+        (lab.wanted.snapshot, lab.wanted.limit, lab.wanted.consent.unattended) =
+            (None, None, false);
+        (lab.wanted.goal, lab.wanted.consent.trust_declared) = (Goal::Recover, false);
     }
     labs
 }

@@ -25,8 +25,8 @@ fn follow(mut lab: Lab, limit: Option<&[&str]>) -> Result<Vec<String>, Vec<Strin
     while advice.len() < MOST_STEPS {
         // A command in `next:` has the options that it names, and no limit.
         let wanted = &mut lab.wanted;
-        (wanted.limit, wanted.snapshot, wanted.restore_from) = (None, None, None);
-        wanted.trust_declared = false;
+        (wanted.limit, wanted.snapshot, wanted.consent.restore_from) = (None, None, None);
+        wanted.consent.trust_declared = false;
         let ways = diagnosis(&lab).ways;
         let Some(way) = ways.first() else { return Ok(advice) };
         advice.push(way.to_string());
@@ -37,8 +37,8 @@ fn follow(mut lab: Lab, limit: Option<&[&str]>) -> Result<Vec<String>, Vec<Strin
         let Some(next) = followed(&lab, way) else { return Ok(advice) };
         let plays = commands(way).iter().any(|command| command.starts_with(PLAY));
         let next = if plays { run(next) } else { next };
-        if (next.status(), next.wanted().hosts, &next.wanted.started)
-            == (lab.status(), lab.wanted().hosts, &lab.wanted.started)
+        if (next.status(), next.wanted().hosts, &next.wanted.progress.started)
+            == (lab.status(), lab.wanted().hosts, &lab.wanted.progress.started)
         {
             break;
         }

@@ -139,7 +139,7 @@ fn the_endpoint_is_not_removed_while_a_ready_node_cannot_be_probed() {
         refusal.rule == "P25" && refusal.reason.starts_with("worker2 cannot be probed"),
         "{refusal:?}"
     );
-    case.wanted.acknowledged = vec!["unlisted-node".to_owned()];
+    case.wanted.consent.acknowledged = vec!["unlisted-node".to_owned()];
     assert!(warns(
         &case.decided(),
         "kubeconfigs on worker2, and outside the cluster are not changed"
@@ -282,7 +282,7 @@ fn an_endpoint_that_one_loss_would_take_is_a_warning() {
     );
     assert!(judge(&case.wanted, &case.status).unwrap().next.contains("[single-endpoint]"));
     assert!(outcome(&case.wanted, &case.status).concat().contains("[single-endpoint]"));
-    case.wanted.acknowledged = vec!["single-endpoint".to_owned()];
+    case.wanted.consent.acknowledged = vec!["single-endpoint".to_owned()];
     assert_eq!(case.warning(), None);
     assert!(
         cluster(three())

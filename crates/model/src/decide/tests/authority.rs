@@ -144,3 +144,15 @@ fn the_old_one_goes_when_the_new_one_has_signed_all() {
     let findings = verify(&decision, &after.status, &after.wanted).findings;
     assert!(findings[0].contains("kubelet-client-current.pem is signed by `new`"), "{findings:?}");
 }
+
+#[test]
+fn a_ready_node_outside_the_inventory_would_not_get_the_new_ca() {
+    let mut case = case(Goal::ReplaceAuthority);
+    case.wanted.nodes.retain(|it| it.host != "worker2");
+    case.status.hosts.shift_remove("worker2");
+    let refusal = crate::decide(&case.wanted, &case.status).unwrap_err();
+    assert!(
+        refusal.reason.starts_with("worker2 cannot be probed, and would not get the new CA"),
+        "{refusal:?}"
+    );
+}

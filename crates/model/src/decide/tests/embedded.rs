@@ -4,6 +4,7 @@ use super::cases;
 use super::lab::{Lab, three};
 use super::remove::leave;
 use crate::decide;
+use crate::decision::RunProgress;
 use crate::decision::{Action, Decision, WantedCluster};
 use crate::goal::Goal;
 use crate::kube::status::Certificate;
@@ -62,15 +63,21 @@ fn servers_that_joined_after_the_configured_members_are_members() {
 fn the_steps_after_an_interrupted_reset_are_repeated_once() {
     let resumed = |lab: Lab, change: fn(&mut WantedCluster)| {
         let lab = lab.restored_on("node1").set_aside("node2", "OLD").set_aside("node3", "OLD");
-        let mut wanted = WantedCluster { interrupted_run: Some("OLD".into()), ..lab.wanted() };
+        let mut wanted = WantedCluster {
+            progress: RunProgress { interrupted_run: Some("OLD".into()), ..RunProgress::default() },
+            ..lab.wanted()
+        };
         change(&mut wanted);
         let decision = decide(&wanted, &lab.status()).unwrap();
         let warns = decision.warnings.iter().any(|it| it.contains("restart the agents"));
         (decision.etcd.completes_reset(), warns)
     };
     assert_eq!(resumed(servers(), |_| ()), (true, false));
-    assert_eq!(resumed(servers(), |it| it.has_completed_reset = true), (false, false));
-    assert_eq!(resumed(servers(), |it| it.interrupted_run = Some("LATER".into())), (false, false));
+    assert_eq!(resumed(servers(), |it| it.progress.has_completed_reset = true), (false, false));
+    assert_eq!(
+        resumed(servers(), |it| it.progress.interrupted_run = Some("LATER".into())),
+        (false, false)
+    );
     assert_eq!(resumed(controllers(), |_| ()), (false, false));
     let limited = resumed(servers().limit(&["node1", "node2", "node3"]), |_| ());
     assert_eq!(limited, (true, false));

@@ -59,7 +59,7 @@ fn without_a_majority_only_a_mark_chooses() {
         (five().hashes(&[1, 1, 2, 2, 3]), &["node3", "node4", "node5"]),
     ] {
         let mut unattended = lab.clone();
-        unattended.wanted.unattended = true;
+        unattended.wanted.consent.unattended = true;
         let refused = refusal(&unattended);
         assert!(refused.reason.contains("no majority"), "{}", refused.reason);
         let marks = wrong.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
@@ -76,7 +76,7 @@ fn without_a_majority_only_a_mark_chooses() {
 fn marks_overrule_a_majority_only_on_request() {
     let mut lab = three().hashes(&[1, 2, 2]).each(&["node2", "node3"], Lab::declared);
     assert_eq!(refusal(&lab).rule, "P07");
-    lab.wanted.trust_declared = true;
+    lab.wanted.consent.trust_declared = true;
     assert_eq!(decision(&lab).etcd.retire, ["node2", "node3"]);
 }
 

@@ -58,7 +58,7 @@ fn without_quorum_hosts_get_their_old_addresses_back_once() {
     let decision = case.decided();
     assert_eq!((decision.action, decision.etcd.start.len()), (Action::Start, 3));
     assert_eq!(decision.kube.unwrap().moved.stranded.len(), 5);
-    case.wanted.started = decision.etcd.start;
+    case.wanted.progress.started = decision.etcd.start;
     assert_eq!(case.refused().rule, "I-05");
 }
 

@@ -122,7 +122,7 @@ fn a_host_that_was_not_finished_is_made_again() {
 fn a_host_that_has_all_of_a_backup_and_lacks_programs_is_not_made_again() {
     let mut case = lost();
     assert_eq!(case.decided().rebuild[0].host, "node1");
-    case.wanted.rebuilt.push("node1".to_owned());
+    case.wanted.progress.rebuilt.push("node1".to_owned());
     let refusal = case.refused();
     assert!(refusal.reason.contains("node1 was rebuilt from the backup"), "{refusal:?}");
     assert!(refusal.evidence.contains(&"there is no `etcd` binary".to_owned()), "{refusal:?}");

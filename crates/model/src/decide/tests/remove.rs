@@ -235,7 +235,8 @@ fn two_hosts_leave_in_one_run() {
     let nodes: Vec<&str> = kube.remove.iter().map(|node| node.node.as_str()).collect();
     assert_eq!(nodes, ["node1", "worker2"]);
     assert_eq!(kube.proxies, ["worker1"]);
-    assert_eq!(decision.confirm.len(), 2);
+    assert_eq!(decision.confirm.len(), 3);
+    assert!(decision.confirm[2].starts_with("ConfigMaps and workloads"));
 }
 
 #[test]

@@ -257,7 +257,7 @@ fn deciding_twice_gives_the_same() {
 fn the_token_of_a_restore_is_written_by_the_run_that_finishes_it() {
     let unwritten = |token: &str, resumes| {
         let mut case = super::join::wanting(Goal::Recover, &three());
-        case.wanted.resumes = resumes;
+        case.wanted.progress.resumes = resumes;
         case.status.hosts["node1"].etcd.as_mut().unwrap().restored = Some(RestoreRecord {
             token: token.into(),
             at: 0,

@@ -3,6 +3,7 @@
 use super::join::wanting;
 use super::lab::{Lab, lab, peer, three};
 use super::{decide, decision, refusal};
+use crate::decision::Consent;
 use crate::decision::{Action, SnapshotFile, Verdict, WantedCluster};
 use crate::goal::Goal;
 use crate::guard::{Change, Guard};
@@ -138,7 +139,10 @@ fn holes_need_their_name_and_follow_a_backup_that_lacks_less() {
     };
     assert_eq!(first(800), format!("{PLAY} -e rr_repair=holes"));
     assert!(first(895).contains("backup=latest"), "{}", first(895));
-    let named = WantedCluster { confirmed_repairs: vec!["holes".to_owned()], ..lab.wanted() };
+    let named = WantedCluster {
+        consent: Consent { confirmed_repairs: vec!["holes".to_owned()], ..Consent::default() },
+        ..lab.wanted()
+    };
     assert!(decide(&named, &lab.status()).unwrap().etcd.salvage.is_some());
 }
 
@@ -160,7 +164,7 @@ fn a_given_snapshot_is_restored_and_a_quorum_replaces_the_member() {
 fn the_controllers_are_not_started_outside_the_limit() {
     let lab = three().etcd("node1", |etcd| etcd.salvage_marks.unconfirmed = Some("holes".into()));
     let mut case = wanting(Goal::Recover, &lab);
-    case.wanted.confirmed_repairs = vec!["controllers".to_owned()];
+    case.wanted.consent.confirmed_repairs = vec!["controllers".to_owned()];
     assert_eq!(case.decided().etcd.release, ["node2", "node3", "node1"]);
     case.wanted.limit = Some(vec!["node1".to_owned(), "node2".to_owned()]);
     assert_eq!(case.refused().reason, "`--limit` excludes node3, which must change too");

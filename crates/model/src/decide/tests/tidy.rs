@@ -42,7 +42,7 @@ fn a_node_goes_only_when_its_machine_is_said_to_be_off() {
     let decision = case.decided();
     assert!(decision.kube.unwrap().forget.is_empty());
     assert!(decision.warnings[0].contains("-e rr_fence_confirmed=old"), "{:?}", decision.warnings);
-    case.wanted.fenced = vec!["old".to_owned()];
+    case.wanted.consent.fenced = vec!["old".to_owned()];
     let decision = case.decided();
     assert_eq!(decision.kube.as_ref().unwrap().forget, ["old"]);
     assert!(decision.confirm[0].contains("delete node old"), "{:?}", decision.confirm);
@@ -53,7 +53,7 @@ fn a_node_goes_only_when_its_machine_is_said_to_be_off() {
 #[test]
 fn a_node_does_not_count_as_deleted_when_no_api_server_lists_nodes() {
     let mut case = restored("Unknown");
-    case.wanted.fenced = vec!["old".to_owned()];
+    case.wanted.consent.fenced = vec!["old".to_owned()];
     let decision = case.decided();
     let case = case.no_api();
     let findings = verify(&decision, &case.status, &case.wanted).findings;

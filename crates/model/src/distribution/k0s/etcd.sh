@@ -1,10 +1,8 @@
 # shellcheck shell=sh
 # Derives etcd's configuration on a k0s controller: from the flags if etcd is running, or else as k0s would.
 : inputs "${unit-}"
-: outputs "${server_files-}"
 
 if [ "$unit" = k0scontroller ]; then
-	server_files=/etc/k0s/k0s.yaml
 	server_settings() {
 		tls=/var/lib/k0s/pki/etcd
 		address=$(sed -n 's/^ *peerAddress: *//p' /etc/k0s/k0s.yaml 2>/dev/null | tr -d "\"'" | head -n 1)

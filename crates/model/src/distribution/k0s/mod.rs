@@ -73,9 +73,6 @@ fn advice(topic: Topic<'_>) -> Option<Advice> {
         // `rrecover inventory` does not edit `k0sctl.yaml`.
         Topic::Removed { hosts, .. } => Advice::new(format!("take {hosts} out of the inventory")),
         Topic::ThirdMember => Advice::new("install a third controller"),
-        Topic::NoUndo => Advice::new(
-            "k0s runs etcd itself, and the controllers have no etcd tools to read the old data",
-        ),
         _ => return None,
     })
 }

@@ -35,7 +35,6 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     env_file: Some("/var/lib/rancher/k3s/server/db/etcd/config"),
     read_by: &[("/etc/rancher/k3s", "k3s")],
     shell: Shell {
-        etcd: Some(include_str!("etcd.sh")),
         server: Some(include_str!("server.sh")),
         backup: Some(include_str!("backup.sh")),
         salvage: Some(include_str!("salvage.sh")),
@@ -97,9 +96,6 @@ fn unsupported(goal: &Goal) -> Option<(&'static str, &'static str)> {
 fn advice(topic: Topic<'_>) -> Option<Advice> {
     Some(Advice::new(match topic {
         Topic::ThirdMember => "install a third server",
-        Topic::NoUndo => {
-            "k3s and RKE2 run etcd themselves, and the servers have no etcd binary that can read the old data"
-        }
         _ => return None,
     }))
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// What the engine and Jinja define, besides facts.
-const PROVIDED: [&str; 11] = [
+const PROVIDED: [&str; 13] = [
     "cluster",
     "group_names",
     "groups",
@@ -20,6 +20,8 @@ const PROVIDED: [&str; 11] = [
     "namespace",
     "omit",
     "range",
+    "rr_changed_hosts",
+    "rr_undo",
     "run_id",
 ];
 

@@ -2,6 +2,7 @@
 //!
 //! Replication is synchronous: between two events, every member that can follow a leader has the leader's data.
 
+use super::damage::{Fact, Files};
 use rrecover_model::status::{LogSign, RestoreRecord, RunMark};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -29,6 +30,7 @@ pub(super) struct Data {
     pub(super) index: u64,
     pub(super) revision: i64,
     pub(super) writes: Writes,
+    pub(super) files: Files,
 }
 
 impl Data {
@@ -123,6 +125,10 @@ pub(super) struct Host {
     pub(super) undone_by: Option<String>,
     pub(super) last_run: Option<RunMark>,
     pub(super) marked_broken: bool,
+    /// Whether the inventory lacks it.
+    pub(super) omitted: bool,
+    /// What the probes of the next command fail to read.
+    pub(super) unread: Option<Fact>,
     /// Whether the operator has promised that it stays off, and it still has its old data.
     pub(super) given_up: bool,
 }
@@ -130,13 +136,22 @@ pub(super) struct Host {
 impl Host {
     /// The writes in its data directory.
     pub(super) fn writes(&self) -> Writes {
-        self.data.as_ref().map_or(0, |data| data.writes)
+        self.data.as_ref().map_or(0, Data::readable)
+    }
+
+    /// Whether a probe reaches it.
+    pub(super) fn is_probed(&self) -> bool {
+        self.power == Power::On && !self.omitted
     }
 
     /// Starts etcd, unless it runs.
     pub(super) fn start(&mut self) {
         let Some(config) = self.config.as_ref().filter(|_| self.power == Power::On) else { return };
         if !matches!(self.process, Process::Stopped | Process::Crashing) {
+            return;
+        }
+        if self.data.as_ref().is_some_and(Data::is_torn) {
+            self.process = Process::Crashing;
             return;
         }
         self.process = Process::Waiting;

@@ -1,5 +1,6 @@
 //! Generates histories from seeds, checks them against the invariants, and shrinks those that fail.
 
+use super::damage::Fact;
 use super::operator::{Operator, Turn};
 use super::run::During;
 use super::world::{Fault, Protections, World};
@@ -46,8 +47,33 @@ fn fault(rng: &mut Rng, size: usize) -> Fault {
     }
 }
 
+/// Something that makes a fact unknown.
+fn obscurity(rng: &mut Rng, size: usize) -> Fault {
+    let host = rng.usize(..size);
+    match rng.u8(..13) {
+        0..3 => Fault::Omit(host),
+        3..5 => Fault::Purge,
+        5..8 => Fault::TearDatabase(host),
+        8 => Fault::TearLog(host),
+        fact => Fault::Hide(
+            host,
+            [Fact::Database, Fact::Log, Fact::Members, Fact::Status][usize::from(fact - 9)],
+        ),
+    }
+}
+
 impl History {
+    /// Two of three histories have hosts that the inventory lacks, damaged files, or facts that cannot be read.
     pub(super) fn of(seed: u64) -> Self {
+        let (mut history, mut rng) = (Self::of_known_facts(seed), Rng::with_seed(!seed));
+        for _ in 0..[0, rng.usize(1..3), rng.usize(3..7)][rng.usize(..3)] {
+            let fault = Event::Fault(obscurity(&mut rng, history.size));
+            history.events.insert(rng.usize(..=history.events.len()), fault);
+        }
+        history
+    }
+
+    pub(super) fn of_known_facts(seed: u64) -> Self {
         let mut rng = Rng::with_seed(seed);
         let size = [1, 3, 3, 3, 3, 3, 3, 5][rng.usize(..8)];
         let mut events = Vec::new();
@@ -123,15 +149,14 @@ impl History {
     }
 }
 
-/// What is called healthy is one cluster of all hosts, with every write that is owed.
+/// What is called healthy is one cluster of the inventory's hosts, with every write that is owed.
 fn must_be_whole(world: &mut World) {
-    let leader = world.etcd.leader_of(0);
-    if leader.is_none()
-        || (0..world.etcd.hosts.len()).any(|host| world.etcd.leader_of(host) != leader)
-    {
+    let etcd = &world.etcd;
+    let hosts: Vec<usize> = (0..etcd.hosts.len()).filter(|at| !etcd.hosts[*at].omitted).collect();
+    let (leader, lost) = (etcd.leader_of(hosts[0]), world.owed & !etcd.hosts[hosts[0]].writes());
+    if leader.is_none() || hosts.iter().any(|host| etcd.leader_of(*host) != leader) {
         world.violate("what is called healthy is not one cluster".to_owned());
     }
-    let lost = world.owed & !world.etcd.hosts[0].writes();
     if lost != 0 {
         world.violate(format!("acknowledged writes were lost without an announcement: {lost:b}"));
     }

@@ -6,6 +6,7 @@
 //! `RRECOVER_HISTORIES` says how many are run, from `RRECOVER_FIRST_SEED`.
 //! One that fails is shrunk and printed; add it to `found.rs`.
 
+mod damage;
 mod etcd;
 mod found;
 mod history;

@@ -1,7 +1,7 @@
 //! Simulates an operator who follows the first feasible option in `next:` or in a refusal.
 
-use super::etcd::{Host, Power};
-use super::probe::{self, named};
+use super::etcd::{Data, Host, Power};
+use super::probe::{self, at, named};
 use super::run::{During, recover};
 use super::world::{Did, Fault, World};
 use rrecover_model::assess;
@@ -39,6 +39,17 @@ impl Operator {
     /// # Errors
     /// The advice, if none of it can be followed.
     pub(super) fn take(&mut self, world: &mut World, turn: Turn) -> Result<bool, Vec<String>> {
+        let result = self.take_advice(world, turn);
+        // Advice to fix what kept the probe from reading is taken by hand.
+        let were_unread = world.etcd.hosts.iter_mut().filter_map(|it| it.unread.take()).count() > 0;
+        if were_unread {
+            self.forget();
+            return Ok(true);
+        }
+        result
+    }
+
+    fn take_advice(&mut self, world: &mut World, turn: Turn) -> Result<bool, Vec<String>> {
         let (options, ways) = if let Some(refused) = self.refused.take() {
             refused
         } else {
@@ -59,6 +70,25 @@ impl Operator {
         world.note(|| format!("next: {way}"));
         if way.starts_with("leave out `-e etcd_snapshot`") {
             return self.recover(world, String::new(), turn);
+        }
+        let adds = way.starts_with("add ") || way.contains("to the inventory");
+        if adds && world.etcd.hosts.iter().any(|it| it.omitted) {
+            world.etcd.hosts.iter_mut().for_each(|it| it.omitted = false);
+            return true;
+        }
+        // Hosts without data show nothing of those that the inventory lacks, so only the operator knows of them.
+        let hosts = &mut world.etcd.hosts;
+        let is_known = hosts.iter().any(|it| it.is_probed() && it.data.is_some());
+        if way.contains("etcd_snapshot=") && !is_known && hosts.iter().any(|it| it.omitted) {
+            hosts.iter_mut().for_each(|it| it.omitted = false);
+            return true;
+        }
+        // The operator says that a host is off only if it is.
+        let fenced =
+            way.split("rr_fence_confirmed=").skip(1).filter_map(|it| it.split([' ', '`']).next());
+        if fenced.flat_map(|it| it.split(',')).any(|it| world.etcd.hosts[at(it)].power == Power::On)
+        {
+            return false;
         }
         let by_hand = ["bring ", "restore the network", "only if all hosts are"];
         let by_hand = by_hand.iter().any(|words| way.starts_with(words));
@@ -103,6 +133,7 @@ impl Operator {
                 here.all(|data| own.members == data.members || own.index < data.index)
             });
             let unchanged = unchanged && host.image.is_none() && !host.is_forced();
+            let unchanged = unchanged && !host.data.as_ref().is_some_and(Data::is_torn);
             !host.partitioned && !host.given_up && (host.power == Power::On || unchanged)
         });
         let promises = way.contains("nothing is lost") && !way.contains("if the member list");

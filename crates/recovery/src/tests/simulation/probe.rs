@@ -1,5 +1,6 @@
 //! Derives the inventory and the probe results from the model's hosts.
 
+use super::damage::{Fact, examine, hide};
 use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
 use rrecover_model::decision::{WantedCluster, WantedHost};
 use rrecover_model::paths::Deployment;
@@ -25,6 +26,11 @@ pub(super) fn named(text: &str) -> impl Iterator<Item = usize> {
         .filter_map(|rest| rest.get(..1)?.parse::<usize>().ok()?.checked_sub(1))
 }
 
+/// The host with this name, or with the member of this name.
+pub(super) fn at(name: &str) -> usize {
+    named(&name.replace("etcd", "node")).next().unwrap()
+}
+
 /// The member's name and peer URL.
 pub(super) fn identity(host: usize) -> (String, String) {
     (format!("etcd{}", host + 1), url(host, 2380))
@@ -44,7 +50,7 @@ pub(super) fn wanted(etcd: &Etcd) -> WantedCluster {
         peer_url: url(at, 2380),
         client_url: url(at, 2379),
     };
-    let hosts = etcd.hosts.iter().enumerate().map(host).collect();
+    let hosts = listed(etcd).map(host).collect();
     WantedCluster { hosts, bump_revision: 1_000_000_000, ..WantedCluster::default() }
 }
 
@@ -61,16 +67,29 @@ pub(super) fn status(etcd: &Etcd, sees_settings: bool) -> ClusterStatus {
         if found.own_view.is_err() {
             read_database(host, &mut found);
         }
+        hide(host, &mut found);
+        // Members that the inventory lacks are asked from the host of one that lists them.
+        let listed = found.own_view.iter().flat_map(|own| own.members.iter().flatten());
+        let others = listed.filter(|it| it.started()).map(|it| self::at(&it.name));
+        found.peer_views = others
+            .filter(|other| etcd.hosts[*other].omitted)
+            .filter(|other| !host.partitioned && !etcd.hosts[*other].partitioned)
+            .map(|other| (url(other, 2379), view(etcd, other)))
+            .collect();
         found.unsafe_settings.retain(|_| sees_settings);
         (name(at), HostStatus { etcd: Some(found), ..HostStatus::unseen(Reach::Reached) })
     };
-    ClusterStatus {
-        hosts: etcd.hosts.iter().enumerate().map(seen).collect(),
-        ..ClusterStatus::default()
-    }
+    let mut status =
+        ClusterStatus { hosts: listed(etcd).map(seen).collect(), ..ClusterStatus::default() };
+    examine(etcd, &mut status);
+    status
 }
 
-fn members(data: &Data) -> Vec<Member> {
+fn listed(etcd: &Etcd) -> impl Iterator<Item = (usize, &Host)> {
+    etcd.hosts.iter().enumerate().filter(|(_, host)| !host.omitted)
+}
+
+pub(super) fn members(data: &Data) -> Vec<Member> {
     let member = |peer: &Peer| Member {
         id: peer.id,
         name: if peer.started { identity(peer.host).0 } else { String::new() },
@@ -83,7 +102,8 @@ fn members(data: &Data) -> Vec<Member> {
 
 fn view(etcd: &Etcd, at: usize) -> Result<MemberView, String> {
     let host = &etcd.hosts[at];
-    let answers = matches!(host.process, Process::Leaderless | Process::Follows(_));
+    let answers = matches!(host.process, Process::Leaderless | Process::Follows(_))
+        && host.unread != Some(Fact::Status);
     let data = host.data.as_ref().filter(|_| answers).ok_or("no answer")?;
     let leader = etcd.leader_of(at).and_then(|leader| etcd.hosts[leader].data.as_ref());
     let learner = data.members.iter().any(|peer| peer.id == data.id && peer.learner);
@@ -110,7 +130,7 @@ fn read_database(host: &Host, found: &mut EtcdHost) {
     found.data.content = DataContent::Present { db_bytes: 1 << 20, revision: Some(revision) };
     found.progress = Some(Progress { revision, index, term, removed: data.removed.clone() });
     let stored = |peer: &Peer| StoredMember {
-        peer_urls: Vec::new(),
+        peer_urls: vec![url(peer.host, 2380)],
         id: peer.id,
         name: identity(peer.host).0,
         learner: peer.learner,
@@ -143,7 +163,7 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         host: Some(name(at)),
         path: aside(run),
         at: time,
-        revision: Some(data.revision),
+        revision: (!data.files.is_database_torn).then_some(data.revision),
     };
     let version = || Some(VERSION.to_owned());
     EtcdHost {

@@ -12,7 +12,7 @@ const FILE: &str = "../../tests/recovery/histories.jsonl";
 /// The history of a seed without what cannot be timed or staged on real hosts, as a line of JSON. `None` if it is not about
 /// three members, or too long or too dull to be worth a lab.
 fn prediction(seed: u64) -> Option<Value> {
-    let mut history = History::of(seed);
+    let mut history = History::of_known_facts(seed);
     history.yes = true;
     history.events.retain_mut(|event| match event {
         Event::Turn(turn) => {

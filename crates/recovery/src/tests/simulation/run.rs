@@ -1,16 +1,17 @@
 //! Runs one command on the model, using the real round loop with the model as its environment.
 
-use super::etcd::{Power, Writes};
+use super::etcd::{Host, Power, Writes};
 use super::probe::{self, named};
 use super::world::{Fault, World};
 use crate::RunOptions;
 use crate::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use futures_util::FutureExt as _;
 use rrecover_base::error::Failure;
+use rrecover_model::decision::Consent;
 use rrecover_model::decision::{
     Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
 };
-use rrecover_model::status::{ClusterStatus, RunMark, RunState};
+use rrecover_model::status::{ClusterStatus, Holes, RunMark, RunState};
 
 /// What disturbs a run before one of its steps; probes count as steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,7 +55,8 @@ pub(super) fn recover(
     during: Option<During>,
 ) -> Ended {
     world.runs += 1;
-    let mut wanted = WantedCluster { unattended: yes, ..wanted(world, options) };
+    let mut wanted = wanted(world, options);
+    wanted.consent.unattended = yes;
     let status = probe::status(&world.etcd, world.protections.unsafe_settings);
     succeed_unfinished(&status, &mut wanted);
     let guards = world.protections.guard;
@@ -98,14 +100,18 @@ fn wanted(world: &World, options: &str) -> WantedCluster {
     };
     WantedCluster {
         run_id: format!("{:026}", world.runs),
-        fenced: value("rr_fence_confirmed=")
-            .iter()
-            .flat_map(|hosts| hosts.split(','))
-            .map(Into::into)
-            .collect(),
-        restore_from: value("rr_restore_from=").map(Into::into),
         snapshot: value("etcd_snapshot=").map(|_| snapshot),
-        trust_declared: value("trust_declared=").is_some(),
+        consent: Consent {
+            fenced: value("rr_fence_confirmed=")
+                .iter()
+                .flat_map(|hosts| hosts.split(','))
+                .map(Into::into)
+                .collect(),
+            restore_from: value("rr_restore_from=").map(Into::into),
+            trust_declared: value("trust_declared=").is_some(),
+            confirmed_repairs: Vec::from_iter(value("rr_repair=").map(Into::into)),
+            ..Consent::default()
+        },
         ..probe::wanted(&world.etcd)
     }
 }
@@ -134,8 +140,7 @@ impl ModelRun<'_> {
             .unwrap()
             .to_string();
         let mark = RunMark { run: self.id.clone(), since, state, ..RunMark::default() };
-        let hosts =
-            self.world.etcd.hosts.iter_mut().filter(|host| self.begun && host.power == Power::On);
+        let hosts = self.world.etcd.hosts.iter_mut().filter(|host| self.begun && host.is_probed());
         hosts.for_each(|host| host.last_run = Some(mark.clone()));
     }
 
@@ -146,13 +151,17 @@ impl ModelRun<'_> {
         let hosts = loss.split("; ").filter(|part| part.contains("only the data on"));
         let of_hosts =
             hosts.flat_map(named).fold(0, |all, host| all | self.world.etcd.hosts[host].writes());
-        if text.contains("`FILE`") {
+        if text.contains(Holes::LOSS) {
+            !self.world.writes_on(|host| {
+                host.is_probed() && host.data.as_ref().is_some_and(|it| !it.is_torn())
+            }) | of_hosts
+        } else if text.contains("`FILE`") {
             !self.world.backup.writes
         } else if ["writes after revision", "writes that the"]
             .iter()
             .any(|words| loss.contains(&format!(" {words}")) || loss.starts_with(words))
         {
-            of_hosts | (self.world.owed & !self.world.writes_on(|host| host.power == Power::On))
+            of_hosts | (self.world.owed & !self.world.writes_on(Host::is_probed))
         } else {
             of_hosts
         }
@@ -202,7 +211,8 @@ impl Environment for ModelRun<'_> {
         self.shown = texts.fold(0, |all, text| all | self.announced(text));
         let goes_on = |loss: &String| named(loss).count() > 0 && !loss.contains("up to");
         self.open_ended = decision.etcd.restore.as_ref().is_some_and(|restore| {
-            restore.snapshot.is_some() || decision.losses.iter().any(goes_on)
+            (restore.snapshot.is_some() && decision.etcd.salvage.is_none())
+                || decision.losses.iter().any(goes_on)
         });
         if !self.begun {
             self.agreed = self.shown;
@@ -235,6 +245,7 @@ impl Environment for ModelRun<'_> {
             let own = etcd.restore.as_ref().is_none_or(|restore| restore.snapshot.is_none());
             let kept =
                 source.filter(|_| own).map_or(0, |host| self.world.etcd.hosts[host].writes());
+            let kept = self.salvaged(etcd).map_or(kept, |data| data.writes);
             self.world.owed &= !self.agreed | kept;
         }
         if let Some(restore) = &etcd.restore {

@@ -1,7 +1,7 @@
 //! Applies the steps of `playbooks/parts/recover.yml` to the model, one at a time.
 
 use super::etcd::{Config, Data, Host, Peer, Power, Process, hash};
-use super::probe::{identity, named};
+use super::probe::{at, identity};
 use super::run::ModelRun;
 use crate::rounds::Acted;
 use rrecover_model::decision::{EtcdDecision, JoiningMember, Restore};
@@ -11,10 +11,6 @@ use rrecover_model::status::RestoreRecord;
 type Step<T = ()> = Result<T, Acted>;
 
 const FAILED: Acted = Acted::Failed(2);
-
-fn at(host: &str) -> usize {
-    named(host).next().unwrap()
-}
 
 fn hosts(members: &[JoiningMember]) -> Vec<usize> {
     let mut hosts: Vec<usize> = members.iter().map(|member| at(&member.host)).collect();
@@ -30,7 +26,7 @@ impl ModelRun<'_> {
         for host in &etcd.start {
             self.start(at(host))?;
         }
-        let snapshot = etcd.restore.as_ref().map(|restore| self.save(restore)).transpose()?;
+        let snapshot = etcd.restore.as_ref().map(|restore| self.save(etcd, restore)).transpose()?;
         let stopped = etcd.retire.iter().chain(etcd.restore.iter().map(|restore| &restore.host));
         let stopped: Vec<usize> = stopped.map(|host| at(host)).collect();
         self.next_step()?;
@@ -92,8 +88,10 @@ impl ModelRun<'_> {
     }
 
     /// The snapshot that is restored.
-    fn save(&mut self, restore: &Restore) -> Step<Data> {
-        let given = restore.snapshot.as_ref().map(|_| self.world.backup.clone());
+    fn save(&mut self, etcd: &EtcdDecision, restore: &Restore) -> Step<Data> {
+        let given = self
+            .salvaged(etcd)
+            .or_else(|| restore.snapshot.as_ref().map(|_| self.world.backup.clone()));
         let saved = |host: &mut Host| match &host.restored {
             Some((_, kept)) if !restore.in_place.is_empty() => Some(kept.clone()),
             _ => host.data.clone().or_else(|| host.aside.last().map(|(_, data)| data.clone())),
@@ -101,7 +99,13 @@ impl ModelRun<'_> {
         let saved = self.on(at(&restore.host), saved)?;
         // A new machine has got its files from the backup.
         self.world.etcd.hosts[at(&restore.host)].config.get_or_insert_default();
-        given.or(saved).ok_or(FAILED)
+        given.or(saved.filter(|data| !data.files.is_database_torn)).ok_or(FAILED)
+    }
+
+    /// The data of the plan's salvage.
+    pub(super) fn salvaged(&self, plan: &EtcdDecision) -> Option<Data> {
+        let etcd = &self.world.etcd;
+        Some(etcd.salvaged(etcd.hosts[at(&plan.salvage.as_ref()?.host)].data.as_ref()?))
     }
 
     fn set_aside(&mut self, etcd: &EtcdDecision, host: &String) -> Step {
@@ -275,7 +279,7 @@ fn remove_unsafe_settings(host: &mut Host) {
 /// Refuses, as `etcd_restore` does, if etcd runs, the data is beyond the limit, or this run has kept data here before.
 fn move_aside(host: &mut Host, run: &str, limit: Option<i64>) -> Step {
     let Some(data) = &host.data else { return Ok(()) };
-    let is_newer = limit.is_some_and(|limit| data.revision > limit);
+    let is_newer = limit.is_some_and(|limit| data.revision > limit && !data.files.is_database_torn);
     if is_newer || host.process != Process::Stopped || host.aside.iter().any(|(by, _)| by == run) {
         return Err(FAILED);
     }

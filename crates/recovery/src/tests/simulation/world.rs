@@ -1,5 +1,6 @@
 //! Applies events to the model, and tracks the acknowledged writes.
 
+use super::damage::Fact;
 use super::etcd::{Data, Etcd, Host, Power, Process, Writes};
 
 /// Something that happens to the cluster. Hosts are counted from 0.
@@ -28,6 +29,16 @@ pub(super) enum Fault {
     MarkBroken(usize),
     /// The installer writes its own token into every configuration again.
     ResetTokens,
+    /// The inventory loses the host.
+    Omit(usize),
+    /// The logs lose their beginning.
+    Purge,
+    /// etcd dies, and leaves its database unreadable.
+    TearDatabase(usize),
+    /// The same with the end of its log.
+    TearLog(usize),
+    /// The probes of the next command fail to read a fact.
+    Hide(usize, Fact),
 }
 
 /// What a replay on real hosts has to repeat.
@@ -124,6 +135,19 @@ impl World {
                     .for_each(|config| config.token = "k8s_etcd".into());
             }
             Fault::MarkBroken(at) => self.etcd.hosts[at].marked_broken = true,
+            Fault::Omit(at) => self.etcd.hosts[at].omitted = true,
+            Fault::Hide(at, fact) => self.etcd.hosts[at].unread = Some(fact),
+            Fault::Purge => {
+                let hosts = self
+                    .etcd
+                    .hosts
+                    .iter_mut()
+                    .filter(|it| matches!(it.process, Process::Follows(_)));
+                hosts
+                    .flat_map(|it| &mut it.data)
+                    .for_each(|it| it.files.purged = (it.index, it.writes));
+            }
+            Fault::TearDatabase(at) | Fault::TearLog(at) => self.tear(at, fault),
             Fault::PowerOn(at) => {
                 let host = &mut self.etcd.hosts[at];
                 host.power = Power::On;
@@ -134,8 +158,8 @@ impl World {
             Fault::Destroy(at) | Fault::Reinstall(at) => {
                 self.replace_data(at, None);
                 let power = if fault == Fault::Destroy(at) { Power::Destroyed } else { Power::On };
-                let marked_broken = self.etcd.hosts[at].marked_broken;
-                self.etcd.hosts[at] = Host { power, marked_broken, ..Host::default() };
+                let Host { marked_broken, omitted, .. } = self.etcd.hosts[at];
+                self.etcd.hosts[at] = Host { power, marked_broken, omitted, ..Host::default() };
             }
             Fault::Stop(at)
             | Fault::Restart(at)
@@ -162,7 +186,16 @@ impl World {
             Fault::Stop(at) | Fault::Restart(at) | Fault::Wipe(at) | Fault::Force(at) => {
                 is_on(at) && host(at).config.is_some()
             }
-            Fault::Heal | Fault::ResetTokens | Fault::MarkBroken(_) | Fault::Reinstall(_) => true,
+            Fault::TearDatabase(at) | Fault::TearLog(at) => is_on(at) && host(at).data.is_some(),
+            Fault::Omit(at) => {
+                self.etcd.hosts.iter().enumerate().any(|(it, host)| it != at && !host.omitted)
+            }
+            Fault::Heal
+            | Fault::ResetTokens
+            | Fault::MarkBroken(_)
+            | Fault::Reinstall(_)
+            | Fault::Purge
+            | Fault::Hide(..) => true,
         }
     }
 
@@ -188,6 +221,16 @@ impl World {
             }
             _ => self.replace_data(at, None),
         }
+    }
+
+    fn tear(&mut self, at: usize, fault: Fault) {
+        let mut data = self.etcd.hosts[at].data.clone();
+        for Data { files, .. } in &mut data.iter_mut() {
+            files.is_database_torn |= fault == Fault::TearDatabase(at);
+            files.is_log_torn |= fault == Fault::TearLog(at);
+        }
+        self.replace_data(at, data);
+        self.etcd.hosts[at].start();
     }
 
     fn replace_data(&mut self, at: usize, data: Option<Data>) {

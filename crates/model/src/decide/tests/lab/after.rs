@@ -9,7 +9,7 @@ impl Lab {
     pub(in crate::decide::tests) fn after(mut self, decision: &Decision) -> Self {
         let etcd = &decision.etcd;
         if decision.action == Action::Start {
-            self.wanted.started.extend(etcd.start.iter().cloned());
+            self.wanted.progress.started.extend(etcd.start.iter().cloned());
             for name in &etcd.start {
                 let seen = self.status().hosts[name].etcd.clone().unwrap();
                 // What has crashed does so again.
@@ -50,7 +50,7 @@ impl Lab {
             }
         }
         self.alarms.clear();
-        self.wanted.started.clear();
+        self.wanted.progress.started.clear();
         (self.read, self.listed) = (true, true);
         self
     }

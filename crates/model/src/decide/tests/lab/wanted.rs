@@ -6,12 +6,12 @@ use crate::version::Version;
 
 impl Lab {
     pub(in crate::decide::tests) fn fenced(mut self, names: &[&str]) -> Self {
-        self.wanted.fenced = names.iter().map(|name| (*name).into()).collect();
+        self.wanted.consent.fenced = names.iter().map(|name| (*name).into()).collect();
         self
     }
 
     pub(in crate::decide::tests) fn started(mut self, names: &[&str]) -> Self {
-        self.wanted.started = names.iter().map(|name| (*name).into()).collect();
+        self.wanted.progress.started = names.iter().map(|name| (*name).into()).collect();
         self
     }
 
@@ -22,24 +22,24 @@ impl Lab {
 
     /// `-e rr_restore_from=NAME`.
     pub(in crate::decide::tests) fn restore_from(mut self, name: &str) -> Self {
-        self.wanted.restore_from = Some(name.into());
+        self.wanted.consent.restore_from = Some(name.into());
         self
     }
 
     /// `--yes`.
     pub(in crate::decide::tests) fn unattended(mut self) -> Self {
-        self.wanted.unattended = true;
+        self.wanted.consent.unattended = true;
         self
     }
 
     /// `-e etcd_snapshot_without_digest=true`.
     pub(in crate::decide::tests) fn without_digest(mut self) -> Self {
-        self.wanted.without_digest = true;
+        self.wanted.consent.without_digest = true;
         self
     }
 
     pub(in crate::decide::tests) fn trust(mut self) -> Self {
-        self.wanted.trust_declared = true;
+        self.wanted.consent.trust_declared = true;
         self
     }
 

@@ -1,0 +1,66 @@
+//! Applies the guard of repairs to the files that an operator restores from a backup.
+
+use super::super::Host;
+use super::effect;
+use crate::decision::{HostRepair, RepairAction, Source, WantedCluster};
+use crate::etcd_view::EtcdView;
+use crate::guard::repair::{Effect, Objection, Settings, objections};
+use crate::kube::adapt::other_half;
+use crate::kube_view::KubeView;
+use crate::status::ClusterStatus;
+use indexmap::IndexMap;
+
+/// Why a file of a backup is not restored without more than `--yes`.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct FileObjection {
+    /// How the file differs from what the host last ran, or what else is wrong with it.
+    pub reasons: Vec<String>,
+    /// Whether the result cannot work, so that not even the file's name confirms it.
+    pub is_forbidden: bool,
+}
+
+/// Returns the objections to restoring these `paths` on a host from its archive in `wanted.saved_files`, by path.
+pub fn objections_to_files(
+    (wanted, status): (&WantedCluster, &ClusterStatus),
+    host: &str,
+    paths: &[String],
+) -> IndexMap<String, FileObjection> {
+    let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
+    let hosts = Host::all(&cluster, &etcd);
+    let Some((host, archive)) = hosts.get(host).and_then(|it| Some((it, it.archive()?))) else {
+        return IndexMap::new();
+    };
+    let check = |path: &String| {
+        let source = Source::Archive(archive.path.clone());
+        let fix = RepairAction::Restore { path: path.clone(), source };
+        let (effect, _) = effect::of(host, &HostRepair::new(&host.name, String::new(), fix), &[]);
+        let has_both_halves = other_half(path).is_some_and(|it| paths.contains(&it));
+        let mut all = FileObjection::default();
+        for objection in objections(&as_requested(host, effect, has_both_halves)) {
+            match objection {
+                Objection::Differs(lines) => all.reasons.extend(lines),
+                Objection::Choice(_, why) => all.reasons.push(why),
+                Objection::Forbidden => all.is_forbidden = true,
+            }
+        }
+        (all != FileObjection::default()).then(|| (path.clone(), all))
+    };
+    paths.iter().filter_map(check).collect()
+}
+
+/// Leaves out what only speaks against a repair that nobody has asked for: a lack of evidence, and edits that are undone.
+fn as_requested(host: &Host<'_>, effect: Effect, has_both_halves: bool) -> Effect {
+    let settings = effect.settings.and_then(|Settings { last, result, .. }| {
+        let last = last.or_else(|| result.clone());
+        result.is_some().then(|| Settings { last, result, is_latest: true, ..Settings::default() })
+    });
+    let in_use = host.etcd.and_then(|(_, member)| member.etcd()).map(|it| &it.data.path);
+    Effect {
+        settings,
+        halves: effect.halves.filter(|_| !has_both_halves),
+        start: effect.start.filter(|start| start.on.iter().any(|it| Some(it) != in_use)),
+        unread: Vec::new(),
+        decisions: Vec::new(),
+        ..effect
+    }
+}

@@ -1,0 +1,62 @@
+//! Reads a copy of a member's files on this machine, where no etcd on its host can read them.
+
+use super::copy::{Copier, Files};
+use crate::screen::Screen;
+use rrecover_backup::Temporary;
+use rrecover_model::status::{EtcdHost, Member};
+use rrecover_options::shared::OutputForm;
+use rrecover_salvage::{Error, Options, etcd};
+use rrecover_ssh::{Connection, RunAs};
+use std::fs::File;
+use std::path::Path;
+use std::sync::Arc;
+
+/// Returns the members at the end of the host's log.
+///
+/// # Errors
+/// The reason why the files cannot be copied, or do not show the members.
+pub async fn logged_members(
+    connection: Arc<dyn Connection>,
+    run_as: Option<RunAs>,
+    etcd: &EtcdHost,
+) -> Result<Vec<Member>, String> {
+    let files = Files::of_etcd(connection.host(), etcd, &etcd.data.path);
+    let members = read(connection, run_as, &files, |member, log| Ok(member.members(log)?)).await?;
+    members.ok_or_else(|| format!("the write-ahead log in {} has a gap", etcd.data.path))
+}
+
+/// Writes a snapshot with every write of the data directory `path` into the empty `file`.
+///
+/// # Errors
+/// The reason why the files cannot be copied, or may lack writes.
+pub(crate) async fn write_snapshot(
+    connection: Arc<dyn Connection>,
+    run_as: Option<RunAs>,
+    path: &str,
+    file: File,
+) -> Result<(), String> {
+    let files = Files::of_etcd(connection.host(), &EtcdHost::default(), path);
+    let write = move |member: etcd::Member, _: &Path| member.write(&file, Options::default());
+    read(connection, run_as, &files, write).await?.doubt.map_or(Ok(()), Err)
+}
+
+/// Copies the files, and calls `work` with the member and the directory of its log.
+async fn read<T: Send + 'static>(
+    connection: Arc<dyn Connection>,
+    run_as: Option<RunAs>,
+    files: &Files,
+    work: impl FnOnce(etcd::Member, &Path) -> Result<T, Error> + Send + 'static,
+) -> Result<T, String> {
+    let directory = Temporary::new().map_err(|failure| failure.message)?;
+    let screen = Screen::new(OutputForm::Human, 0);
+    let copier = Copier { connection, run_as, screen: &screen };
+    let copied = copier.copy_all(files, directory.path()).await;
+    screen.idle();
+    copied?;
+    let read = move || {
+        let (database, log) = (directory.path().join("db"), directory.path().join("log"));
+        work(etcd::Member::read(&database, &log, Options::default())?, &log)
+    };
+    let result = tokio::task::spawn_blocking(read).await.map_err(|error| error.to_string())?;
+    result.map_err(|error| error.to_string())
+}
