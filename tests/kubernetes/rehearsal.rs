@@ -3,10 +3,12 @@
 use crate::cut_off::{Operator, rrecover};
 use crate::evidence::Evidence;
 use crate::support::{TestLab, boot};
+use crate::witnessed::{CommandWitness, Look, Witnessed, wait_for};
 use rrecover::lab::{Groups, Spec};
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 /// Links the binaries of `PATH` into `bin`, except those of etcd and Kubernetes, which an operator need not have.
@@ -20,6 +22,7 @@ pub(crate) struct Rehearsal {
     lab: TestLab,
     home: tempfile::TempDir,
     pub(crate) evidence: Evidence,
+    witness: Mutex<CommandWitness>,
 }
 
 /// What the binary printed, and its exit code.
@@ -49,7 +52,8 @@ impl Rehearsal {
     pub(crate) async fn with(tag: &str, spec: Spec) -> Self {
         let (evidence, home) = (Evidence::of(&spec), tempfile::tempdir().unwrap());
         Command::new("sh").args(["-c", BINARIES]).current_dir(&home).output().unwrap();
-        let cluster = Self { follower: None, lab: boot(tag, spec).await, home, evidence };
+        let (lab, witness) = (boot(tag, spec).await, Mutex::default());
+        let cluster = Self { follower: None, lab, home, evidence, witness };
         if let Some(path) = cluster.become_password_path() {
             let configuration = format!("[defaults]\nbecome_password_file = {}\n", path.display());
             cluster.write("ansible.cfg", &configuration);
@@ -150,14 +154,44 @@ impl Rehearsal {
     /// The same with these variables in its environment.
     #[expect(clippy::print_stdout, reason = "the log shows what led to a failure")]
     pub(crate) fn here_with(&self, variables: &[(&str, &str)], arguments: &[&str]) -> Ran {
-        let began = Instant::now();
+        let (witnessed, began) = (self.witness_before(arguments), Instant::now());
         let output = self
             .evidence
             .run(self.command(arguments).envs(variables.iter().copied()), &self.state());
         let said =
             [output.stdout, output.stderr].map(|text| String::from_utf8_lossy(&text).into_owned());
         println!("$ rrecover {} ({:.0?})\n{}", arguments.join(" "), began.elapsed(), said.concat());
+        self.witness_after(witnessed, output.status.code(), &said.concat());
         Ran { code: output.status.code().unwrap_or(-1), said: said.concat() }
+    }
+
+    /// Lets the witness look at the cluster, if the command may change it.
+    pub(crate) fn witness_before(&self, arguments: &[&str]) -> Option<Witnessed> {
+        let (witness, lab) = (&mut *self.witness.lock().unwrap(), &*self.lab);
+        wait_for(witness.before(lab, arguments, self.home.path()))
+    }
+
+    /// Fails if the witness disagrees with the command's exit code or output.
+    pub(crate) fn witness_after(&self, command: Option<Witnessed>, code: Option<i32>, said: &str) {
+        let Some(command) = command else { return };
+        let findings =
+            wait_for(self.witness.lock().unwrap().after(&self.lab, &command, code, said));
+        assert!(
+            findings.is_empty(),
+            "the witness disagrees with exit code {code:?}: {findings:#?}"
+        );
+    }
+
+    /// Lets the witness write to the cluster, and returns what works.
+    pub(crate) fn witness_writes(&self) -> Look {
+        let look = wait_for(Look::at(&self.lab));
+        wait_for(self.witness.lock().unwrap().write(&self.lab, &look));
+        look
+    }
+
+    /// Reads a file in the operator's home.
+    pub(crate) fn read(&self, name: &str) -> String {
+        std::fs::read_to_string(self.home.path().join(name)).unwrap()
     }
 
     /// `rrecover play remove-node --yes -e node=NODES`. The workload's pods never end by themselves,
