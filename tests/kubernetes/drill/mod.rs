@@ -6,6 +6,7 @@ mod scenario;
 
 use self::operator::{INVENTORY, OMITTED, Operator, advice};
 use self::scenario::{Blow, Kind, Scenario};
+use crate::cut_off::Operator as _;
 use crate::rehearsal::{Ran, Rehearsal};
 use crate::variation;
 use crate::witnessed::Look;
@@ -31,7 +32,10 @@ async fn drawn() {
     println!("drill {seed}: {scenario:?}");
     let cluster = Rehearsal::with("drill", scenario.kind.spec()).await;
     let is_omitted = |line: &str| line.split_whitespace().next() == Some(&scenario.omitted);
-    let lines = std::fs::read_to_string(cluster.inventory_path()).unwrap();
+    let mut copy = std::process::Command::new("cp");
+    copy.arg("-r").arg(cluster.inventory_path()).arg(cluster.state().with_file_name("inventory"));
+    assert!(copy.status().unwrap().success());
+    let lines = cluster.read(INVENTORY);
     let lines =
         lines.lines().map(|it| format!("{}{it}\n", if is_omitted(it) { OMITTED } else { "" }));
     cluster.write(INVENTORY, &lines.collect::<Vec<_>>().concat());

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::time::Duration;
 
-pub(super) const INVENTORY: &str = "inventory.ini";
+pub(super) const INVENTORY: &str = "inventory/inventory.ini";
 /// What stands before the lines of the host that the inventory lacks.
 pub(super) const OMITTED: &str = "#omitted ";
 
@@ -40,11 +40,11 @@ impl Operator {
     /// Follows one line of advice. Returns the output of its last command; `None` if it cannot be followed.
     pub(super) async fn follow(&mut self, line: &str) -> Option<Option<Ran>> {
         let inventory = self.cluster.read(INVENTORY);
-        if (line.contains("to the inventory") || line.contains("into the inventory"))
-            && inventory.contains(OMITTED)
-        {
+        let adds =
+            regex::Regex::new(r"^\S*\s*(add a third|(add|put) .* (in|into|to) the inventory)");
+        if adds.unwrap().is_match(line) {
             self.cluster.write(INVENTORY, &inventory.replace(OMITTED, ""));
-            return Some(None);
+            return inventory.contains(OMITTED).then_some(None);
         }
         if let Some((hosts, _)) =
             line.split_once(" back online").filter(|(it, _)| it.contains("bring "))

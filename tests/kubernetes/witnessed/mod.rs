@@ -58,7 +58,9 @@ pub(crate) fn group(inventory: &str, name: &str) -> Vec<String> {
 impl Request {
     fn of(arguments: &[&str], home: &Path) -> Self {
         let after = |flag: &str| arguments.iter().skip_while(|it| **it != flag).nth(1).copied();
-        let inventory = after("-i").and_then(|path| std::fs::read_to_string(home.join(path)).ok());
+        let inventory = after("-i").map(|path| home.join(path)).into_iter();
+        let mut files = inventory.flat_map(|path| [path.join("inventory.ini"), path]);
+        let inventory = files.find_map(|path| std::fs::read_to_string(path).ok());
         let group = |name| group(inventory.as_deref().unwrap_or_default(), name);
         let options = arguments
             .iter()
