@@ -9,7 +9,7 @@ on_one_version!(
     force_new_cluster_is_removed_wherever_it_is_set,
     a_member_that_went_on_alone_is_not_the_cluster
 );
-on_one_version!(slow: data_that_advances_after_the_plan_is_not_moved);
+on_one_version!(slow: data_that_advances_after_the_plan_is_not_moved, members_that_were_each_restored_by_hand_are_not_given_up);
 
 const UNIT: &str = "/etc/systemd/system/etcd.service";
 /// Sets it in the environment file, the unit, a drop-in, and systemd's own environment.
@@ -110,4 +110,34 @@ async fn data_that_advances_after_the_plan_is_not_moved(version: EtcdVersion) {
 
     lab.recover(&[]).exits(0);
     assert_eq!(lab.keys("node1", "/late/").await.unwrap().len(), 1);
+}
+
+/// With the tool's default options, every host becomes a cluster of one, and all have the same IDs.
+async fn members_that_were_each_restored_by_hand_are_not_given_up(version: EtcdVersion) {
+    let lab = Rehearsal::three("by-hand", version).await;
+    for host in ALL {
+        lab.etcdctl(host, "snapshot save /root/hand.db").await.unwrap();
+    }
+    let restore = "set -e; systemctl stop etcd; rm -r /var/lib/etcd
+        ETCDCTL_API=3 $(command -v etcdutl || echo etcdctl) snapshot restore /root/hand.db --data-dir /var/lib/etcd
+        chown -R etcd /var/lib/etcd; systemctl start etcd";
+    for host in ALL {
+        lab.exec(host, restore).await.unwrap();
+        lab.etcdctl(host, &format!("put /alone/{host} acknowledged")).await.unwrap();
+    }
+    lab.recover(&[]).exits(3).says("you must choose");
+    for host in ALL {
+        assert_eq!(
+            Vec::from_iter(lab.keys(host, "/alone/").await.unwrap().into_keys()),
+            [format!("/alone/{host}")]
+        );
+    }
+    let chosen = lab.recover(&["-e", "rr_restore_from=node2"]).exits(0);
+    chosen.says("only the data on node1 has").says("only the data on node3 has");
+    for host in ALL {
+        assert_eq!(
+            Vec::from_iter(lab.keys(host, "/alone/").await.unwrap().into_keys()),
+            ["/alone/node2"]
+        );
+    }
 }

@@ -202,7 +202,10 @@ impl<'a> EtcdView<'a> {
         let mut leaders: Vec<Replica<'a>> = Replica::all(self.status).filter(leads).collect();
         leaders.sort_by_key(|one| std::cmp::Reverse(one.revision()));
         // Members are queried in turn, so an election can also show two leaders, but with the same member list.
-        let differ = leaders.windows(2).any(|two| two[0].members(false) != two[1].members(false));
+        // Members that were each restored by hand with the same options have the same ID.
+        let differ = leaders.windows(2).any(|two| {
+            two[0].members(false) != two[1].members(false) || two[0].ids() == two[1].ids()
+        });
         leaders.iter().filter(|_| differ).map(|one| one.host).collect()
     }
 

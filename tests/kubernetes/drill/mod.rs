@@ -93,7 +93,7 @@ impl Operator {
         let (planes, nodes): (&[&str], &[&str]) = match self.scenario.kind {
             Kind::Etcd(_) => (&[], &[]),
             Kind::K3s | Kind::Stacked => (&MEMBERS, &MEMBERS),
-            Kind::Kubespray => (&["node1"], &["node1", "node4"]),
+            Kind::Kubespray => (&["node1"], &["node1", "node2"]),
         };
         let all = |hosts: &[&str], works: &dyn Fn(&str) -> bool| {
             hosts.iter().all(|it| self.off.contains(*it) || works(it))

@@ -12,7 +12,7 @@ pub(super) enum Kind {
     K3s,
     /// kubeadm's defaults, on three control planes.
     Stacked,
-    /// Kubespray's layout, with one control plane among three etcd hosts, and a worker.
+    /// Kubespray's layout, with a control plane and a worker among three etcd hosts.
     Kubespray,
 }
 
@@ -83,11 +83,13 @@ impl Scenario {
             0 => Disturbance::Reboot(steps, rng.choice(hosts).unwrap().to_owned()),
             _ => Disturbance::Kill(steps),
         };
-        let omitted = match kind {
-            // node1 is the only control plane, and node4 the worker.
-            Kind::Kubespray => rng.choice(["node2", "node3", "node4"]),
-            _ => rng.choice(hosts),
-        };
+        // In Kubespray's layout, node1 is the only control plane.
+        let omitted = rng.choice(
+            hosts
+                .into_iter()
+                .filter(|it| kind != Kind::Kubespray || *it != "node1")
+                .collect::<Vec<_>>(),
+        );
         Self {
             kind,
             blows,

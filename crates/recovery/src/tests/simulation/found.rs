@@ -133,6 +133,14 @@ fn histories_that_broke_an_invariant_no_longer_do() {
             Some(During::Interrupt(17)),
             &[Restart(0)],
         ),
+        // Each refusal advised a command without the option that the previous one had asked for.
+        faults(3, &[Stop(0), Destroy(1), TearLog(2)]),
+        // Nothing advised adding a stopped member to the inventory.
+        faults(3, &[Stop(0), Omit(0)]),
+        // A restore was advised again and again from a directory that had been moved aside for its damage.
+        with_turn(&[TearDatabase(2)], None, &[Wipe(0), TearLog(1), Wipe(2)]),
+        // And from a torn database, because data from before the last restore was counted for its quorum.
+        with_turn(&[TearDatabase(2), PowerOff(0)], None, &[TearDatabase(2), PowerOff(1)]),
     ] {
         assert_eq!(history.violation(ALL), None, "{}", story(&history, ALL));
     }
