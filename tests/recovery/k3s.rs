@@ -149,7 +149,14 @@ async fn of_two_servers_of_k3s_one_leaves() {
     lab.exec("node1", &members).await.unwrap();
     lab.exec("node1", SLOW_DELETION).await.unwrap();
     lab.exec("node2", EXIT).await.unwrap();
-    lab.rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node2"]).exits(0).says("VERIFIED");
+    let removal = lab
+        .rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node2"])
+        .exits(0)
+        .says("VERIFIED");
+    assert!(
+        !removal.stderr.contains("not checked: the nodes' Leases")
+            && !removal.stderr.contains("kubeconfigs")
+    );
     assert_eq!(lab.members("node1").await.len(), 1);
     lab.assert_keys("node1").await;
     lab.exec("node2", "! systemctl is-active k3s && ! systemctl is-enabled k3s").await.unwrap();

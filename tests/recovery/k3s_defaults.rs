@@ -26,8 +26,8 @@ async fn a_rollback_is_undone_and_a_new_cluster_is_not_saved() {
     let refused =
         typed(&lab, "backup create --tags etcd").exits(3).says("another cluster's objects");
     let option =
-        refused.stderr.split('`').find(|it| it.starts_with("-e ")).unwrap().replace('\'', "");
-    typed(&lab, &format!("backup create --tags etcd {option}")).exits(0);
+        refused.stderr.split([' ', '`', '\'']).find(|it| it.starts_with("rr_other")).unwrap();
+    typed(&lab, &format!("backup create --tags etcd -e {option}")).exits(0);
     typed(&lab, "backup create --tags etcd").exits(0);
 }
 

@@ -4,6 +4,7 @@ use super::past::MUTATORS;
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
 use rrecover_formats::kube_object::versions;
+use rrecover_model::kube::facts::NodeFacts;
 use rrecover_model::kube::last_ran::{Mirror, Objects};
 use rrecover_model::kube::status::KubeHost;
 use rrecover_ssh::{Command, Connection, Input, RunAs, files, quote};
@@ -39,8 +40,32 @@ impl ApiServer {
         run_as: Option<RunAs>,
         kube: &KubeHost,
     ) -> Option<Self> {
+        Self::with(connection, run_as, kube, &kube.facts.kubectl)
+    }
+
+    /// Like [`Self::new`], but also takes the API server in a server of k3s, RKE2 or k0s.
+    pub fn of_any(
+        connection: Arc<dyn Connection>,
+        run_as: Option<RunAs>,
+        kube: &KubeHost,
+    ) -> Option<Self> {
+        let NodeFacts { kubectl, server_kubectl, .. } = &*kube.facts;
+        Self::with(
+            connection,
+            run_as,
+            kube,
+            if kubectl.is_empty() { server_kubectl } else { kubectl },
+        )
+    }
+
+    fn with(
+        connection: Arc<dyn Connection>,
+        run_as: Option<RunAs>,
+        kube: &KubeHost,
+        kubectl: &[String],
+    ) -> Option<Self> {
         kube.api.as_ref()?.as_ref().ok().filter(|api| api.failing.is_empty())?;
-        let words: Vec<_> = kube.facts.kubectl.iter().map(|word| quote(word)).collect();
+        let words: Vec<_> = kubectl.iter().map(|word| quote(word)).collect();
         (!words.is_empty()).then(|| Self { connection, run_as, kubectl: words.join(" ") })
     }
 

@@ -178,6 +178,7 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
         moved_manifests: manifests(sections, "moved "),
         times: times.collect(),
         kubectl: sections.lines("kubectl").iter().map(ToString::to_string).collect(),
+        server_kubectl: sections.lines("server_kubectl").iter().map(ToString::to_string).collect(),
         ..NodeFacts::default()
     }
 }

@@ -117,7 +117,7 @@ async fn from_database(pool: &Pool, status: &ClusterStatus, most_bytes: u64) -> 
 }
 
 /// Returns the API servers that are ready.
-pub(super) async fn api_servers(pool: &Pool, status: &ClusterStatus) -> Vec<ApiServer> {
+async fn api_servers(pool: &Pool, status: &ClusterStatus) -> Vec<ApiServer> {
     let servers = status.hosts.iter().map(async |(name, host)| {
         let kube = host.kube().filter(|kube| kube.api.is_some())?;
         ApiServer::new(pool.connect(name).await.ok()?, pool.run_as(name), kube)

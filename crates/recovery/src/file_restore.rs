@@ -120,7 +120,7 @@ impl Run {
                         "{name}: {path} cannot work: it would split a key pair, or start etcd with an older \
                          version, without its data, or as a new cluster"
                     ));
-                } else if !named.contains(&path) {
+                } else if !named.iter().any(|it| Path::new(&path).starts_with(it)) {
                     causes.push(format!("{name}: {path}: {}", objection.reasons.join("; ")));
                     to_name.extend(Some(path).filter(|it| !to_name.contains(it)));
                 }

@@ -1,9 +1,10 @@
 //! Reads the nodes' Leases, which show that a kubelet works long before its node's status changes.
 
-use super::evidence::api_servers;
 use super::observe::SETTLING;
+use futures_util::future::join_all;
 use rrecover_model::judge::{Judge, NodeLeases};
 use rrecover_model::status::ClusterStatus;
+use rrecover_probe::ApiServer;
 use rrecover_ssh::Pool;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
@@ -19,7 +20,11 @@ pub(super) async fn list_until(
     holds: impl Fn(&NodeLeases) -> bool,
 ) -> Option<NodeLeases> {
     let end = Instant::now() + Duration::from_secs(SETTLING.into());
-    let (servers, mut last) = (api_servers(pool, status).await, None);
+    let servers = status.hosts.iter().map(async |(name, host)| {
+        let kube = host.kube().filter(|kube| kube.api.is_some())?;
+        ApiServer::of_any(pool.connect(name).await.ok()?, pool.run_as(name), kube)
+    });
+    let (servers, mut last) = (Vec::from_iter(join_all(servers).await.into_iter().flatten()), None);
     loop {
         for server in &servers {
             let offset = status.hosts.get(server.host()).and_then(|it| it.clock_offset_ms);

@@ -64,6 +64,7 @@ impl Request {
         let group = |name| group(inventory.as_deref().unwrap_or_default(), name);
         let options = arguments
             .iter()
+            .map(|it| it.trim_start_matches("-e"))
             .filter_map(|it| it.strip_prefix("node=").or(it.strip_prefix("rr_fence_confirmed=")));
         let mut named: BTreeSet<_> =
             options.flat_map(|it| it.split(',')).map(str::to_owned).collect();

@@ -8,6 +8,9 @@ use crate::etcd_view::EtcdView;
 use crate::quorum_options::QuorumOptions;
 use crate::words::{PLAY, are, listed};
 
+/// What giving up a host may lose, if no plan says more.
+const UNSHARED: &str = "writes that no other host has, if any";
+
 /// Returns all remediations of a refusal, ending with the last resort.
 pub(super) fn ways_out(view: &EtcdView<'_>, refusal: &RefusalBuilder) -> Vec<Remedy> {
     let last = refusal.last_resort.as_ref().and_then(|last| match last {
@@ -26,14 +29,16 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     let command = format!("-e rr_fence_confirmed={}", hosts.join(","));
     match what_if(view, |wanted| wanted.consent.fenced = hosts.to_vec()) {
         Ok(draft) => {
+            let resets = draft.etcd.embedded.as_ref().is_some_and(|it| it.reset.is_some());
             let loss = draft.etcd.restore.map(|restore| restore.expected_loss);
+            let loss = loss.or(resets.then(|| UNSHARED.to_owned()));
             way.by(command).losing(loss.unwrap_or_default())
         }
         Err(refusal) if refusal.rule == "P10" => {
             let (options, loss) = view.status.newest_snapshot();
             way.by(format!("{command} {options}")).losing(loss)
         }
-        Err(_) => way.by(command).losing("writes that no other host has, if any"),
+        Err(_) => way.by(command).losing(UNSHARED),
     }
 }
 

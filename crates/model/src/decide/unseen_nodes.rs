@@ -21,7 +21,9 @@ pub(super) fn of_leaving(
     plan: &KubeDecision,
     draft: &mut DecisionBuilder,
 ) -> Result<(), RefusalBuilder> {
-    if plan.remove.iter().all(|it| !it.control_plane)
+    // The agents of k3s, RKE2 and k0s learn of all servers by themselves.
+    if kube_view.wanted.nodes.is_empty()
+        || plan.remove.iter().all(|it| !it.control_plane)
         || (plan.endpoint.clients.is_empty() && !are_direct(clients))
     {
         return Ok(());

@@ -169,6 +169,9 @@ pub struct NodeFacts {
     /// The command with which the probe has reached the host's own API server as kubeadm's administrator.
     #[serde(skip)]
     pub kubectl: Vec<String>,
+    /// The same on a server of k3s, RKE2 or k0s.
+    #[serde(skip)]
+    pub server_kubectl: Vec<String>,
     /// What is known about the host's past.
     #[serde(skip)]
     pub evidence: Evidence,

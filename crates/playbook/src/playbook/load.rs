@@ -33,6 +33,16 @@ pub fn load(name: &str, means: impl Into<Means>) -> Result<Playbook, Problems> {
     Loader::new(source, means).load(title, &text)
 }
 
+/// Loads a built-in part by its path, such as `parts/leave.yml`. No file on the disk takes its place.
+pub fn load_part(path: &str, means: impl Into<Means>) -> Result<Playbook, Problems> {
+    let means = means.into();
+    let missing = || Problem::new(format!("there is no built-in part `{path}`"));
+    let library = means.catalog.built_in().map(Library).ok_or_else(missing)?;
+    let source = Source::BuiltIn(library, PathBuf::from(path));
+    let text = source.read().map_err(|_| missing())?;
+    Loader::new(source, means).load(path.to_owned(), &text)
+}
+
 /// Loads a playbook from its text; `file` names it in messages and says what is beside it.
 pub fn load_text(file: &str, text: &str, means: impl Into<Means>) -> Result<Playbook, Problems> {
     Loader::new(Source::Disk(PathBuf::from(file)), means.into()).load(file.to_owned(), text)

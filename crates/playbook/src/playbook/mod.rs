@@ -29,7 +29,7 @@ mod words;
 pub use catalog::{Ansible, Catalog, LoadedWith, ParameterShape, Signature};
 pub use include::{Include, Included, RoleTarget, Target};
 pub use library::Library;
-pub use load::{load, load_text, variables};
+pub use load::{load, load_part, load_text, variables};
 pub use means::Means;
 pub use model::{
     Block, Entry, Keywords, Loop, LoopKind, Play, Playbook, Prompt, RoleSteps, Sections, Step,

@@ -87,7 +87,7 @@
       about: The files and directories to restore.
     - name: rr_repair
       value: PATH,…
-      about: Files to restore although they differ from what their host last ran. A file that `files` names needs no more.
+      about: Files to restore although they differ from what their host last ran. A file that `files` names, or its directory, needs no more.
 
 - title: Snapshot to roll back to
   playbooks: [restore-cluster-state]

@@ -3,7 +3,6 @@
 use super::history::{Change, Operation};
 use super::kept::{LISTING, layout, send};
 use super::{Preparation, Prepared, Undo, refused};
-use crate::catalog;
 use crate::changed_hosts::{ChangedHost, note_health, variable};
 use futures_util::future::join_all;
 use indexmap::IndexSet;
@@ -66,8 +65,7 @@ pub(super) async fn prepare(undo: &Undo<'_>, with: &Preparation<'_>) -> Result<P
     remarks.extend(undo.overtaken(Change::Files));
     let variables =
         vec![("rr_undo", json!({ "runs": runs, "webhooks": webhooks })), variable(&hosts)];
-    let text = catalog::built_in_text(PLAYBOOK).unwrap_or_default();
-    let playbook = playbook::load_text(PLAYBOOK, text, with.means.clone())?;
+    let playbook = playbook::load_part(PLAYBOOK, with.means.clone())?;
     Ok(Prepared { playbook, variables, remarks, temporary: None })
 }
 

@@ -3,7 +3,6 @@
 use super::history::Operation;
 use super::kept::{ItemKind, Kept};
 use super::{Preparation, Prepared, Undo, refused};
-use crate::catalog;
 use rrecover_base::error::Failure;
 use rrecover_model::decision::SalvagePlan;
 use rrecover_playbook::playbook;
@@ -75,7 +74,6 @@ pub(super) async fn prepare(
     ];
     remarks.extend(undo.overtaken(operation.main().change));
     let variables = vec![("rr_undo", json!({"hosts": hosts, "control_planes": salvage.hold}))];
-    let text = catalog::built_in_text(PLAYBOOK).unwrap_or_default();
-    let playbook = playbook::load_text(PLAYBOOK, text, with.means.clone())?;
+    let playbook = playbook::load_part(PLAYBOOK, with.means.clone())?;
     Ok(Prepared { playbook, variables, remarks, temporary: None })
 }

@@ -224,7 +224,9 @@ impl Task<'_> {
     async fn delete_node(&self) -> Result<Option<Answer>, ModuleError> {
         let words = ["delete", "node", &self.name, "--ignore-not-found", "--timeout", "20s"];
         let output = self.kubectl.call(&words, Input::Empty).await?;
-        Ok((!output.success()).then(|| Answer::of(&output)))
+        // The node's finalizers may take longer, so the caller looks again.
+        let is_pending = String::from_utf8_lossy(&output.stderr).contains("timed out waiting");
+        Ok((!output.success() && !is_pending).then(|| Answer::of(&output)))
     }
 }
 

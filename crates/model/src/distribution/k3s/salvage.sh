@@ -25,7 +25,7 @@ start_own_server() {
 	echo 'kubectl() { k3s kubectl "$@"; }' >client.sh
 	rm kubeconfig
 	# It looks for this CNI plugin even without an agent, and never runs it.
-	mkdir bin && : >bin/host-local && chmod 700 bin/host-local
+	mkdir -p bin && : >bin/host-local && chmod 700 bin/host-local
 	env -i PATH="$PATH:/mnt/bin" HOME=/mnt GOMEMLIMIT=768MiB K3S_TOKEN="$K3S_TOKEN" k3s server --data-dir /mnt/data \
 		--write-kubeconfig /mnt/kubeconfig --bind-address 127.0.0.1 --https-listen-port "$server_port" \
 		--node-ip 192.0.2.1 --advertise-address 192.0.2.1 --secrets-encryption="$encrypts" --egress-selector-mode disabled \
