@@ -1,8 +1,8 @@
 # Replaces files one host at a time: with those that the runs in `rr_undo` have kept, or else with those of `backup`.
 #
 # `rr_changed_hosts` says for each host whether its `etcd` member and its `api_server` are healthy now (null where it has
-# none), and whether it was `repaired`, so that its fault returns. If one that was healthy does not come back, its host gets
-# the newer files again and the run stops. Replaced files are kept in /var/lib/rrecover/<run>/replaced.
+# none), which `pods` run, and whether it was `repaired`, so that its fault returns. If what worked does not come back, its
+# host gets the newer files again and the run stops. Replaced files are kept in /var/lib/rrecover/<run>/replaced.
 - name: Put files back
   hosts: "{{ rr_changed_hosts | default(groups.all) | list }}"
   serial: 1
@@ -10,7 +10,7 @@
   become: true
   any_errors_fatal: true
   vars:
-    healthy_before: "{{ rr_changed_hosts[inventory_hostname] | default({'etcd': none, 'api_server': none, 'repaired': false}) }}"
+    healthy_before: "{{ rr_changed_hosts[inventory_hostname] | default({'etcd': none, 'api_server': none, 'pods': [], 'repaired': false}) }}"
     archive: "{{ inventory_hostname }}.files.tar"
     put_back: "{{ again | default(undone if rr_undo is defined else restored) }}"
   tasks:
@@ -100,7 +100,7 @@
                 directory: "{{ this_host.layout.kubernetes.config_dir.value }}"
               loop: [kube-apiserver, kube-controller-manager, kube-scheduler]
               when: healthy_before.api_server is not none
-              ignore_errors: "{{ not healthy_before.api_server }}"
+              ignore_errors: "{{ not healthy_before.api_server or item not in healthy_before.pods }}"
               timeout: 600
 
             - name: Restart the API proxy

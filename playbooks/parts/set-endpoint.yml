@@ -38,12 +38,6 @@
   any_errors_fatal: true
   vars: *endpoint
   tasks:
-    - name: Update kubeadm's configuration and cluster-info
-      kubeadm_config:
-        control_plane_endpoint: "{{ endpoint }}"
-        cluster_info_server: "https://{{ endpoint }}"
-        file: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}/kubeadm-config.yaml"
-
     - name: Update the objects that name a former address
       kube_addresses:
         gone: "{{ cluster.kube.endpoint.former }}"
@@ -52,3 +46,10 @@
         applications: false
       when: inventory_hostname == cluster.kube.coordinator
       timeout: 900
+
+    # This comes last, because it tells the next run the former endpoint.
+    - name: Update kubeadm's configuration and cluster-info
+      kubeadm_config:
+        control_plane_endpoint: "{{ endpoint }}"
+        cluster_info_server: "https://{{ endpoint }}"
+        file: "{{ cluster.layout[inventory_hostname].kubernetes.config_dir.value }}/kubeadm-config.yaml"

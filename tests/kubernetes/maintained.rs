@@ -73,12 +73,25 @@ pub(crate) async fn a_file_and_a_missing_image_come_from_the_backup(cluster: &Re
     cluster.rrecover(&["play", "restore-files", "--yes", "-ebackup=latest", key, &files]).exits(0);
     assert_eq!(cluster.on("node1", &format!("cat {file}")).await, before);
 
+    // A pod restarts with its restored file, and another one that is missing does not revert that.
+    let file = "/etc/kubernetes/controller-manager.conf";
+    let edit = format!(
+        "echo '# edited' >>{file}; mv /etc/kubernetes/manifests/kube-scheduler.yaml /root
+        while pgrep -x kube-scheduler >/dev/null; do sleep 1; done; pgrep -x kube-controller"
+    );
+    let (process, files) = (cluster.on("node1", &edit).await, format!("-efiles={file}"));
+    cluster.rrecover(&["play", "restore-files", "--yes", "-ebackup=latest", key, &files]).exits(0);
+    let back = format!(
+        "mv /root/kube-scheduler.yaml /etc/kubernetes/manifests; ! grep edited {file} && pgrep -x kube-controller"
+    );
+    assert_ne!(cluster.on("node1", &back).await, process);
+
     cluster.on("node1", DELETE_IMAGE).await;
     pull_fails(cluster, "kube-controller-manager").await;
     cluster
         .recover(&[key])
         .exits(0)
-        .says("import the images of the newest backup")
+        .says("import the images that it lacks from the newest backup")
         .says("VERIFIED");
     cluster.on("node1", "pgrep -x kube-controller").await;
 }

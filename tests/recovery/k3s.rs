@@ -149,6 +149,8 @@ async fn of_two_servers_of_k3s_one_leaves() {
     lab.exec("node1", &members).await.unwrap();
     lab.exec("node1", SLOW_DELETION).await.unwrap();
     lab.exec("node2", EXIT).await.unwrap();
+    let restored = "cd /var/lib/rancher/k3s/server; cp -a tls tls-1700000000; mkdir -p db/snapshots; : >db/snapshots/rrecover-old";
+    lab.exec("node2", restored).await.unwrap();
     let removal = lab
         .rrecover(&["play", "remove-etcd", "--yes", "-e", "node=node2"])
         .exits(0)
@@ -157,6 +159,8 @@ async fn of_two_servers_of_k3s_one_leaves() {
         !removal.stderr.contains("not checked: the nodes' Leases")
             && !removal.stderr.contains("kubeconfigs")
     );
+    let left = "find /var/lib/rancher/k3s/server -name '*ca.key' -o -name 'rrecover-*'";
+    assert_eq!(lab.exec("node2", left).await.unwrap(), "", "{removal:?}");
     assert_eq!(lab.members("node1").await.len(), 1);
     lab.assert_keys("node1").await;
     lab.exec("node2", "! systemctl is-active k3s && ! systemctl is-enabled k3s").await.unwrap();

@@ -9,6 +9,8 @@ use rrecover_ssh::Output;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+const PODS: [&str; 3] = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];
+
 /// A host with files to replace. The playbook reads this struct as an item of `rr_changed_hosts`.
 #[derive(Debug, Serialize)]
 pub(crate) struct ChangedHost {
@@ -23,6 +25,8 @@ pub(crate) struct ChangedHost {
     etcd: Option<bool>,
     /// Whether the host's API server is ready; `None` if it has none, or one that is part of a server.
     api_server: Option<bool>,
+    /// The control plane's pods that run. Only those have to run afterwards.
+    pods: Vec<&'static str>,
     /// Whether a repair is undone. The host's fault then returns, so it comes last and is not expected to be healthy.
     pub(crate) repaired: bool,
 }
@@ -44,6 +48,7 @@ impl ChangedHost {
             files,
             etcd: None,
             api_server: None,
+            pods: Vec::new(),
         })
     }
 
@@ -68,6 +73,10 @@ pub(crate) fn note_health(
             own.filter(|one| host.concerns_etcd && one.verdict != MemberVerdict::NotAMember);
         host.etcd = member.map(|one| one.verdict == MemberVerdict::Healthy);
         host.api_server = seen.and_then(api_server_is_ready);
+        // The kernel truncates the name of a process.
+        let names =
+            || seen.and_then(HostStatus::kube).into_iter().flat_map(|it| it.processes.keys());
+        host.pods = PODS.into_iter().filter(|pod| names().any(|it| pod.starts_with(it))).collect();
     }
 }
 

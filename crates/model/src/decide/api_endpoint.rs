@@ -344,8 +344,15 @@ pub(super) fn change(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome
         kube.kubelet_server.iter().chain(kube.kubeconfigs.get(&kube.layout.admin_conf()))
     });
     let used = used.filter(|url| !is_local(url)).map(|url| server_of(url).to_owned());
-    let mut former: Vec<String> =
-        plan.api_servers.iter().map(|it| it.address.clone()).chain(used).collect();
+    // An interrupted run may have changed every kubeconfig, and not yet the objects.
+    let configured = nodes.iter().filter_map(|(_, kube)| kube.facts.endpoint.configured.clone());
+    let mut former: Vec<String> = plan
+        .api_servers
+        .iter()
+        .map(|it| it.address.clone())
+        .chain(used)
+        .chain(configured)
+        .collect();
     former.retain(|it| it != endpoint && it.contains(':'));
     former.sort();
     former.dedup();

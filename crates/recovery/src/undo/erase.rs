@@ -16,7 +16,10 @@ pub(crate) async fn erase(session: &Session, pool: &Pool, departure: &Departure)
     if departure.hosts.is_empty() {
         return Vec::new();
     }
-    let of_key = async |key: &CaKey| digests(pool, &key.host, &quote(&key.key)).await;
+    let of_key = async |key: &CaKey| {
+        let all = server_directory(key).map(|it| format!("{it}/tls"));
+        digests(pool, &key.host, &all.unwrap_or_else(|| quote(&key.key).to_string())).await
+    };
     let remaining = join_all(departure.remaining_keys.iter().map(of_key)).await;
     let remaining = remaining.into_iter().flatten().flatten().map(|(digest, _)| digest).collect();
     let of_host = async |host: &String| match erase_host(session, pool, host, departure, &remaining)
@@ -52,6 +55,11 @@ async fn erase_host(
     let directories = items.iter().filter(|it| it.kind == ItemKind::Files).map(|it| &it.path);
     let mut places: Vec<_> = in_place.map(|path| quote(path)).collect();
     places.extend(directories.map(|path| quote(path)));
+    // A server's restore keeps the former keys, and a run's first snapshot is among the server's own.
+    let own = departure.leaving_keys.iter().filter(|it| it.host == *host);
+    let server = own.filter_map(server_directory).next();
+    places.extend(server.iter().map(|it| format!("{it}/tls-*")));
+    let snapshots = server.map(|it| format!("rm -f -- {it}/db/snapshots/rrecover-*\n"));
     let keys =
         if places.is_empty() { Vec::new() } else { digests(pool, host, &places.join(" ")).await? };
     let (copies, unique): (Vec<_>, Vec<_>) =
@@ -61,9 +69,14 @@ async fn erase_host(
         |directory: &str| unique.iter().any(|it| it.starts_with(&format!("{directory}/")));
     let items = items.iter().filter(|it| !has_unique(&it.path)).map(removal);
     let copies = copies.iter().map(|(_, path)| format!("rm -f -- {}\n", quote(path)));
-    let script = format!("set -e\n{}", copies.chain(items).collect::<String>());
+    let script = format!("set -e\n{}", copies.chain(items).chain(snapshots).collect::<String>());
     as_root(pool, host, Command::new(script).deadline(COPYING)).await?;
     Ok(unique)
+}
+
+/// Returns, as a shell word, the directory of the k3s or RKE2 server that has this key.
+fn server_directory(key: &CaKey) -> Option<String> {
+    key.key.rsplit_once("/server/tls/").map(|(root, _)| format!("{}/server", quote(root)))
 }
 
 /// Returns the SHA-256 digest and the path of each of `places`, which are shell words, that is a file, and of each CA
@@ -71,6 +84,7 @@ async fn erase_host(
 async fn digests(pool: &Pool, host: &str, places: &str) -> Result<Vec<(String, String)>, String> {
     let script = format!(
         r#"for place in {places}; do
+            case $place in *'*') continue ;; esac
             if [ -f "$place" ]; then sha256sum -- "$place"
             else find "$place" -type f \( -name '*ca.key' -o -name '*ca-key.pem' \) -exec sha256sum -- {{}} +
             fi || exit

@@ -54,6 +54,8 @@ place() {
 	beside=${1%/*}/.rrecover-new
 	rm -f "$beside"
 	cp -a ".$1" "$beside"
+	# With the backup's time, the file would look older than the processes that have not read it.
+	touch -h "$beside"
 	mv -fT "$beside" "$1" 2>/dev/null && return
 	# A container's /etc/hosts is a mount: it can be written, not replaced.
 	rm -f "$beside"

@@ -272,6 +272,15 @@ fn a_new_endpoint_replaces_every_other_address() {
 }
 
 #[test]
+fn the_configured_endpoint_is_replaced_although_no_kubeconfig_has_it_any_more() {
+    let configured = Some("old.example.org:443".to_owned());
+    let case = wanting(Goal::Follow, &three()).using("worker1", VIRTUAL);
+    let mut case = case.on("node1", |kube| kube.facts.endpoint.configured = configured);
+    case.wanted.endpoint = Some(VIRTUAL.to_owned());
+    assert!(endpoint(&case.decided()).former.contains(&"old.example.org:443".to_owned()));
+}
+
+#[test]
 fn an_endpoint_that_one_loss_would_take_is_a_warning() {
     let cluster = |lab| wanting(Goal::Recover, &lab);
     let mut case = cluster(three()).held_by(&["node2"]);
