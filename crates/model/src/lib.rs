@@ -38,6 +38,7 @@ pub mod status;
 mod syntax;
 mod unit;
 pub mod unsafe_settings;
+pub mod upstreams;
 pub mod url;
 pub mod verify;
 pub mod version;

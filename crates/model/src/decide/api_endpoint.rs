@@ -147,7 +147,13 @@ fn announce_objects(plan: &KubeDecision, draft: &mut DecisionBuilder) {
         "ConfigMaps and workloads in all namespaces that use the API at {} are changed, and their pods restart",
         listed(&lost, "or")
     );
-    if draft.confirm.is_empty() { draft.warn(text) } else { draft.confirm.push(text) }
+    let Some(last) = draft.confirm.last().cloned() else { return draft.warn(text) };
+    // The summary of a replacement has no room for another item.
+    if plan.remove.len() == 1 && last.starts_with("remove ") {
+        let both = format!("{last}; change ConfigMaps and restart pods that name its API server");
+        draft.abridged.extend([(last, both), (text.clone(), String::new())]);
+    }
+    draft.confirm.push(text);
 }
 
 /// Notes the clients that work now. In a recovery, their API server is gone already.

@@ -20,4 +20,3 @@ pub mod saved;
 pub mod server;
 pub mod status;
 pub mod translation;
-pub mod upstreams;

@@ -44,9 +44,9 @@ pub struct KubeHost {
     pub reaches: IndexMap<String, Result<(), String>>,
     /// The upstream API servers (`host:port`) of the local API proxy.
     pub proxy_upstreams: Option<Vec<String>>,
-    /// All lists of API servers of that proxy. [`super::upstreams::keep_own`] finds the cluster's.
+    /// All lists of API servers of that proxy. `upstreams::keep_own` finds the cluster's.
     #[serde(skip)]
-    pub upstreams: Option<super::upstreams::Upstreams>,
+    pub upstreams: Option<Upstreams>,
     /// The API server that the kubelet connects to.
     pub kubelet_server: Option<String>,
     /// The API server URL in each kubeconfig, by the kubeconfig's path.
@@ -77,6 +77,15 @@ pub struct KubeHost {
 
 /// The tolerance for comparing a process start time with a file time, in seconds. Both times are rounded.
 pub(crate) const ROUNDED: i64 = 2;
+
+/// The backends of a proxy or load balancer that have the API servers' port.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Upstreams {
+    /// Each list of `host:port`.
+    pub lists: Vec<Vec<String>>,
+    /// Whether systemd runs it. A static pod is part of the cluster.
+    pub is_service: bool,
+}
 
 /// The processes that cache cluster state. Names are truncated to 15 characters, as in the kernel.
 const KEEP_STATE: [&str; 3] = ["kube-apiserver", "kube-controller", "kube-scheduler"];

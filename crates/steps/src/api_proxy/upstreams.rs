@@ -1,6 +1,6 @@
 //! Edits the list of API servers in a proxy's configuration, line by line.
 
-use rrecover_model::kube::upstreams::lists_with;
+use rrecover_model::upstreams::lists_with;
 use rrecover_model::url::host_of;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

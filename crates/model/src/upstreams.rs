@@ -1,19 +1,10 @@
 //! Tells this cluster's API servers in a load balancer from those of other clusters, which use the same port.
 
-use super::status::KubeHost;
 use crate::decision::WantedCluster;
+use crate::kube::status::{KubeHost, Upstreams};
 use crate::status::{ClusterStatus, HostStatus};
 use crate::url::{host_of, is_local};
 use std::collections::BTreeSet;
-
-/// The backends of a proxy or load balancer that have the API servers' port.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Upstreams {
-    /// Each list of `host:port`.
-    pub lists: Vec<Vec<String>>,
-    /// Whether systemd runs it. A static pod is part of the cluster.
-    pub is_service: bool,
-}
 
 /// Returns the positions of the lists that have one of the `addresses`, or else one of the hosts with these `names`.
 pub fn lists_with(lists: &[Vec<String>], addresses: &[&str], names: &[&str]) -> Vec<usize> {
