@@ -1,7 +1,7 @@
 //! Plans what happens to the API endpoint and its clients when control planes join or leave.
 
 use super::draft::{DecisionBuilder, Outcome, RefusalBuilder};
-use super::endpoints::kube;
+use super::endpoints::{kube, manages_nodes};
 use super::unseen_nodes;
 use crate::decision::{Action, WantedNode};
 use crate::etcd_view::EtcdView;
@@ -10,11 +10,6 @@ use crate::kube_view::KubeView;
 use crate::kube_view::endpoint::{Client, Route, server_of};
 use crate::url::{host_of, is_local};
 use crate::words::listed;
-
-/// Whether rrecover, and not an installer or operator, configures the nodes.
-pub(super) fn manages_nodes(view: &EtcdView<'_>) -> bool {
-    !view.operated() && !view.strategy().installs_nodes
-}
 
 /// Adds the workers that point at an API server that is gone, and the address that they get.
 pub(super) fn repoint(view: &EtcdView<'_>, plan: &mut KubeDecision) {

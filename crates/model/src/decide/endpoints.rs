@@ -11,6 +11,11 @@ use crate::status::{ClusterStatus, HostStatus, Unit};
 use crate::url::{same_url, same_urls};
 use crate::words::listed;
 
+/// Whether rrecover, and not an installer or operator, configures the nodes.
+pub(super) fn manages_nodes(view: &EtcdView<'_>) -> bool {
+    !view.operated() && !view.strategy().installs_nodes
+}
+
 /// Plans to point every API proxy at the inventory's API servers.
 pub(super) fn proxies(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     let nodes = &view.wanted.nodes;

@@ -1,8 +1,7 @@
 //! Keeps a run from cutting off the nodes that it cannot change: those outside the inventory, and those without SSH access.
 
-use super::api_endpoint::manages_nodes;
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::endpoints::kube;
+use super::endpoints::{kube, manages_nodes};
 use crate::decision::{Remedy, WantedNode};
 use crate::etcd_view::EtcdView;
 use crate::kube::decision::KubeDecision;

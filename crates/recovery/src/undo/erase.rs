@@ -18,7 +18,7 @@ pub(crate) async fn erase(session: &Session, pool: &Pool, departure: &Departure)
     }
     let of_key = async |key: &CaKey| {
         let all = server_directory(key).map(|it| format!("{it}/tls"));
-        digests(pool, &key.host, &all.unwrap_or_else(|| quote(&key.key).to_string())).await
+        digests(pool, &key.host, &all.unwrap_or_else(|| quote(&key.key))).await
     };
     let remaining = join_all(departure.remaining_keys.iter().map(of_key)).await;
     let remaining = remaining.into_iter().flatten().flatten().map(|(digest, _)| digest).collect();
@@ -56,8 +56,8 @@ async fn erase_host(
     let mut places: Vec<_> = in_place.map(|path| quote(path)).collect();
     places.extend(directories.map(|path| quote(path)));
     // A server's restore keeps the former keys, and a run's first snapshot is among the server's own.
-    let own = departure.leaving_keys.iter().filter(|it| it.host == *host);
-    let server = own.filter_map(server_directory).next();
+    let mut own = departure.leaving_keys.iter().filter(|it| it.host == *host);
+    let server = own.find_map(server_directory);
     places.extend(server.iter().map(|it| format!("{it}/tls-*")));
     let snapshots = server.map(|it| format!("rm -f -- {it}/db/snapshots/rrecover-*\n"));
     let keys =

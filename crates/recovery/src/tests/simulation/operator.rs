@@ -77,10 +77,10 @@ impl Operator {
             return true;
         }
         // Hosts without data show nothing of those that the inventory lacks, so only the operator knows of them.
-        let hosts = &mut world.etcd.hosts;
+        let hosts = &world.etcd.hosts;
         let is_known = hosts.iter().any(|it| it.is_probed() && it.data.is_some());
         if way.contains("etcd_snapshot=") && !is_known && hosts.iter().any(|it| it.omitted) {
-            hosts.iter_mut().for_each(|it| it.omitted = false);
+            world.etcd.hosts.iter_mut().for_each(|it| it.omitted = false);
             return true;
         }
         // The operator says that a host is off only if it is.
