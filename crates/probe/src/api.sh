@@ -109,7 +109,7 @@ api_facts() {
 	# shellcheck disable=SC2086 # several words
 	case $server_unit$kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	section server_kubectl
-	# shellcheck disable=SC2086
+	# shellcheck disable=SC2086,SC2154 # several words, from api_client.sh
 	[ -z "$server_unit" ] || { set -- $kubectl && printf '|%s\n' "$(command -v "$1")" ${2-} --kubeconfig "$kubeconfig" $server; }
 	section api
 	ready=$(readiness)
