@@ -430,7 +430,8 @@ fn what_changes_anything_for_good_says_so_and_how_it_is_undone() {
                 "etcd_member" => ["absent", "present", "withdrawn"].contains(&state),
                 "etcd_service" | "service" => state == "stopped",
                 "embedded_etcd" => state == "reset",
-                "kube_node" => state == "absent",
+                // An annotation has k3s remove the node's member.
+                "kube_node" => state == "absent" || task.args.contains_key("annotations"),
                 "salvage" => ["stopped", "held", "undone"].contains(&state),
                 "pki" => task.args["action"] == "forget",
                 "host_repair" | "restore_files" => true,
