@@ -2,7 +2,7 @@
 # Asks this host's API server for its readiness and the cluster's objects, and writes nothing. Runs after api_client.sh.
 # `system_path`, `nodes_path` and `component_paths` are API paths. The API server reaches `etcd_urls` with the files
 # `etcd_ca`, `etcd_certificate` and `etcd_key`.
-: inputs "${answer-} ${component_paths-} ${config-} ${found-} ${health-} ${kubeconfig-} ${nodes_path-} ${old_client-}"
+: inputs "${answer-} ${component_paths-} ${config-} ${found-} ${health-} ${kubeconfig-} ${kubectl-} ${nodes_path-} ${old_client-}"
 : inputs "${patience-} ${server-} ${server_unit-} ${system_path-} ${etcd_urls-} ${etcd_ca-} ${etcd_certificate-} ${etcd_key-}"
 
 csr_template='{{range .items}}{{if not .status.conditions}}pending{{"\n"}}{{end}}{{end}}'
@@ -109,7 +109,7 @@ api_facts() {
 	# shellcheck disable=SC2086 # several words
 	case $server_unit$kubeconfig in "$config"/*admin.conf | /root/*) printf '|%s\n' "$(command -v kubectl)" --kubeconfig "$kubeconfig" $server ;; esac
 	section server_kubectl
-	# shellcheck disable=SC2086,SC2154 # several words, from api_client.sh
+	# shellcheck disable=SC2086 # several words
 	[ -z "$server_unit" ] || { set -- $kubectl && printf '|%s\n' "$(command -v "$1")" ${2-} --kubeconfig "$kubeconfig" $server; }
 	section api
 	ready=$(readiness)
