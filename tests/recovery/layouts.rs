@@ -316,8 +316,15 @@ async fn files_and_addresses_change_where_the_host_has_them() {
     let backup = format!("backup={}", lab.back_up("etcd,control-plane", store.path()).display());
     on(&lab, "node2", "echo ETCD_LOG_LEVEL=error >>/opt/store/env").await;
     let before = process().await;
-    lab.rrecover(&["play", "restore-files", "--yes", "-e", &backup, "-efiles=/opt/store"]).exits(0);
+    let restore = |files| lab.rrecover(&["play", "restore-files", "--yes", "-e", &backup, files]);
+    restore("-efiles=/opt/store").exits(0);
     assert_ne!(process().await, before, "etcd has not read the restored file");
+
+    // An edit that etcd has run with is reverted only by the file's own name.
+    on(&lab, "node2", "echo ETCD_LOG_LEVEL=warn >>/opt/store/env; systemctl restart store").await;
+    assert_whole(&lab).await;
+    restore("-efiles=/opt/store").exits(3).says("-e rr_repair=/opt/store/env");
+    restore("-efiles=/opt/store/env").exits(0);
 
     let certificate = async || on(&lab, "node2", "cat /etc/etcd/pki/peer.crt").await;
     let before = certificate().await;

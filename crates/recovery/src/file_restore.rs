@@ -103,6 +103,7 @@ impl Run {
     }
 
     /// Refuses the files to which the guard objects, unless they are named in `files` or `rr_repair`, and can work.
+    /// A directory only selects files: its name must not confirm a retired CA in it.
     fn guard_files(
         &self,
         hosts: &[ChangedHost],
@@ -120,7 +121,7 @@ impl Run {
                         "{name}: {path} cannot work: it would split a key pair, or start etcd with an older \
                          version, without its data, or as a new cluster"
                     ));
-                } else if !named.iter().any(|it| Path::new(&path).starts_with(it)) {
+                } else if !named.contains(&path) {
                     causes.push(format!("{name}: {path}: {}", objection.reasons.join("; ")));
                     to_name.extend(Some(path).filter(|it| !to_name.contains(it)));
                 }

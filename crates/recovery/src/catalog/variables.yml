@@ -87,7 +87,7 @@
       about: The files and directories to restore.
     - name: rr_repair
       value: PATH,…
-      about: Files to restore although they differ from what their host last ran. A file that `files` names, or its directory, needs no more.
+      about: Files to restore although they differ from what their host last ran. Naming a file in `files` confirms it too, but naming its directory does not.
 
 - title: Snapshot to roll back to
   playbooks: [restore-cluster-state]

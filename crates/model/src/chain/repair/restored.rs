@@ -5,7 +5,9 @@ use super::effect;
 use crate::decision::{HostRepair, RepairAction, Source, WantedCluster};
 use crate::etcd_view::EtcdView;
 use crate::guard::repair::{Effect, Objection, Settings, objections};
-use crate::kube::adapt::other_half;
+use crate::kube::adapt::{is_pem, other_half};
+use crate::kube::last_ran::File;
+use crate::kube::status::ROUNDED;
 use crate::kube_view::KubeView;
 use crate::status::ClusterStatus;
 use indexmap::IndexMap;
@@ -33,7 +35,14 @@ pub fn objections_to_files(
     let check = |path: &String| {
         let source = Source::Archive(archive.path.clone());
         let fix = RepairAction::Restore { path: path.clone(), source };
-        let (effect, _) = effect::of(host, &HostRepair::new(&host.name, String::new(), fix), &[]);
+        let repair = HostRepair::new(&host.name, String::new(), fix);
+        let (mut effect, _) = effect::of(host, &repair, &[]);
+        let is_in_use = read_by_unit(host, path)
+            .zip(archive.contents.get(path))
+            .is_some_and(|(read, copy)| read.digest == copy.masked(path).digest);
+        if let Some(settings) = effect.settings.as_mut().filter(|_| is_in_use) {
+            settings.last.clone_from(&settings.result);
+        }
         let has_both_halves = other_half(path).is_some_and(|it| paths.contains(&it));
         let mut all = FileObjection::default();
         for objection in objections(&as_requested(host, effect, has_both_halves)) {
@@ -46,6 +55,19 @@ pub fn objections_to_files(
         (all != FileObjection::default()).then(|| (path.clone(), all))
     };
     paths.iter().filter_map(check).collect()
+}
+
+/// Returns the backup's record of a file if the unit that still runs has read it. A later record has an edit that the
+/// unit has not read, if this machine first probed the host after that edit.
+fn read_by_unit<'a>(host: &Host<'a>, path: &String) -> Option<&'a File> {
+    let record = host.archive()?.record.as_ref()?;
+    let file = record.files.get(path).filter(|_| !is_pem(path))?;
+    let mut units = host.facts().flat_map(|it| [&it.runtime, &it.kubelet, &it.etcd]);
+    let has_read = units.any(|unit| {
+        unit.needs.iter().chain(&unit.reads).any(|it| it == path)
+            && unit.started.is_some_and(|at| file.written <= at + ROUNDED && at <= record.at)
+    });
+    has_read.then_some(file)
 }
 
 /// Leaves out what only speaks against a repair that nobody has asked for: a lack of evidence, and edits that are undone.
