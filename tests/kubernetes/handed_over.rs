@@ -53,6 +53,8 @@ pub(crate) async fn a_host_behind_a_firewall_does_not_hold_the_address(cluster: 
 
 pub(crate) async fn the_new_host_takes_over(cluster: &Rehearsal) {
     run(cluster, "play remove-node -e node=node1 --yes").exits(0).says("VERIFIED");
+    // HAProxy also serves the backend `ingress`.
+    cluster.on("node1", &format!("{IS_DISABLED} && systemctl is-active haproxy")).await;
     cluster.kill("node1").await.unwrap();
     cluster.on("node2", &format!("{IS_DISABLED} && {THROUGH_ENDPOINT}")).await;
     let listed = "awk '$1 == \"server\" { print $2 }' /etc/haproxy/conf.d/api.cfg | sort";

@@ -298,15 +298,6 @@ fn nodes_left(decision: &Decision, view: &EtcdView<'_>, findings: &mut Vec<Strin
             findings.push(format!("the API proxy on {host} doesn't forward to {}", server.address));
         }
     }
-    // During the handover, the load balancer could still forward to the API server that has left.
-    if let Some(host) = kube.endpoint.witness.as_ref().filter(|_| !kube.remove.is_empty()) {
-        let url = format!("https://{}", kube.endpoint.shared);
-        let error = seen(host).and_then(|it| {
-            let edge = it.facts.broken_edges.iter().find(|edge| edge.url == url);
-            edge.map(|edge| &edge.error).or(it.facts.unreachable.get(&url))
-        });
-        findings.extend(error.map(|error| format!("{host} cannot use the API at {url}: {error}")));
-    }
     let moved = kube_view.clients().into_iter().filter(|it| {
         let is_own = it.node.api_server.as_deref() == Some(it.server);
         !is_own && kube.endpoint.former.iter().any(|former| former == it.server)

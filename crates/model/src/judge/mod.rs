@@ -132,17 +132,22 @@ impl Judge {
         let hosts =
             status.hosts.iter().filter_map(|(host, it)| Some((host, HostStatus::kube(it)?)));
         let of_host = hosts.flat_map(|(host, kube)| {
-            let counts = move |edge: &&BrokenEdge| {
+            let worked = |file: &String| self.clients.contains(&(host.clone(), file.clone()));
+            let counts = |edge: &&BrokenEdge| {
                 edge.client != "kube-apiserver"
                     && (edge.client != OPERATOR || edge.file == kube.layout.admin_conf())
-                    && self.clients.contains(&(host.clone(), edge.file.clone()))
+                    && worked(&edge.file)
             };
+            // A request that times out is no broken edge, but a server that accepts no connection is unreachable.
+            let unreachable = kube.kubeconfigs.iter().filter_map(|(file, url)| {
+                let error = kube.facts.unreachable.get(url).filter(|_| worked(file))?;
+                Some((file, format!("{url} in {file} is unreachable: {error}")))
+            });
             let broken = kube.facts.broken_edges.iter().filter(counts);
-            broken.map(move |edge| {
-                format!(
-                    "{host} could use the API before the run, and cannot now: {}",
-                    edge.describe()
-                )
+            let faults: IndexMap<_, _> =
+                unreachable.chain(broken.map(|edge| (&edge.file, edge.describe()))).collect();
+            faults.into_values().map(move |fault| {
+                format!("{host} could use the API before the run, and cannot now: {fault}")
             })
         });
         of_host.collect()

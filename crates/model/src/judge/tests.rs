@@ -59,6 +59,18 @@ fn a_kubelet_that_lost_the_api_is_found_while_its_node_is_still_ready() {
 }
 
 #[test]
+fn a_virtual_address_has_to_answer_the_clients_that_it_answered() {
+    let url = "https://10.0.0.100:8443";
+    let before = whole().host("w1", |kube| kube.facts.working_edges.push(KUBECONFIG.into()));
+    let after = whole().host("w1", |kube| {
+        kube.kubeconfigs.insert(KUBECONFIG.into(), url.into());
+        kube.facts.unreachable.insert(url.into(), "timed out".into());
+    });
+    assert!(worse(&before, &after)[0].ends_with("kubelet.conf is unreachable: timed out"));
+    assert!(worse(&after, &after).is_empty());
+}
+
+#[test]
 fn each_node_that_renewed_its_lease_has_to_renew_it_again() {
     let cluster = whole();
     let mut judge = Judge::new(&cluster.wanted, &cluster.status);

@@ -178,17 +178,6 @@ fn a_load_balancer_outside_the_cluster_is_in_the_plan() {
 }
 
 #[test]
-fn a_removal_is_not_verified_if_the_virtual_address_has_stopped_working() {
-    let case = leave(&three(), &["node1"]).held_by(&["node1", "node2"]);
-    let decision = case.decided();
-    let case = case.on("worker1", |kube| {
-        kube.facts.unreachable.insert(format!("https://{VIRTUAL}"), "EOF".into());
-    });
-    let findings = verify(&decision, &case.status, &case.wanted).findings;
-    assert!(findings.contains(&format!("worker1 cannot use the API at https://{VIRTUAL}: EOF")));
-}
-
-#[test]
 fn an_endpoint_that_no_kubelet_uses_is_protected_too() {
     let case = leave(&three(), &["node1"]).held_by(&["node1"]).using("worker1", "10.0.0.2:6443");
     let case = case.using("node2", "10.0.0.2:6443").on("node2", |kube| {
