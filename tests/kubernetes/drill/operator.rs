@@ -64,8 +64,9 @@ impl Operator {
             quoted.into_iter().chain(bare).filter_map(|it| self.command(it)).collect();
         let fenced =
             line.split("rr_fence_confirmed=").skip(1).filter_map(|it| it.split([' ', '`']).next());
-        let has_placeholder =
-            ["FILE", "HOST", "NAME", "=ID"].iter().any(|it| commands.concat().contains(it));
+        let has_placeholder = ["DIRECTORY", "FILE", "HOST", "NAME", "=ID"]
+            .iter()
+            .any(|it| commands.concat().contains(it));
         if has_placeholder || fenced.flat_map(hosts_in).any(|host| !self.off.contains(&host)) {
             return None;
         }
