@@ -2,14 +2,15 @@
 
 use super::cut_off::{last_words, signal, start_until_step};
 use super::on_one_version;
-use super::rehearsal::{ALL, Rehearsal};
-use rrecover::lab::EtcdVersion;
+use super::rehearsal::{ALL, Rehearsal, snapshot_in};
+use rrecover::lab::{EtcdVersion, Fault};
 
 on_one_version!(
     force_new_cluster_is_removed_wherever_it_is_set,
-    a_member_that_went_on_alone_is_not_the_cluster
+    a_member_that_went_on_alone_is_not_the_cluster,
+    a_snapshot_is_not_restored_beside_its_cluster
 );
-on_one_version!(slow: data_that_advances_after_the_plan_is_not_moved, members_that_were_each_restored_by_hand_are_not_given_up);
+on_one_version!(slow: data_that_advances_after_the_plan_is_not_moved, members_that_were_each_restored_by_hand_are_not_given_up, damaged_data_is_not_given_up_for_an_empty_cluster);
 
 const UNIT: &str = "/etc/systemd/system/etcd.service";
 /// Sets it in the environment file, the unit, a drop-in, and systemd's own environment.
@@ -140,4 +141,37 @@ async fn members_that_were_each_restored_by_hand_are_not_given_up(version: EtcdV
             ["/alone/node2"]
         );
     }
+}
+
+/// The inventory has only a reinstalled host, which shows nothing of the two members that serve.
+async fn a_snapshot_is_not_restored_beside_its_cluster(version: EtcdVersion) {
+    let mut lab = Rehearsal::three("beside", version).await;
+    let store = tempfile::tempdir().unwrap();
+    let backup = lab.back_up("etcd,control-plane,programs", store.path());
+    lab.lose(&["node1"]).await;
+    lab.groups(&["node1"], &[]);
+    let whole = format!("backup={}", backup.display());
+    let bootstrap = ["play", "bootstrap-from-backup", "--yes", "-e", &whole];
+    for refused in [lab.rrecover(&bootstrap), lab.recover(&["-e", &snapshot_in(&backup)])] {
+        refused.exits(3).says("I-16").says(&lab.host("node2").unwrap().address);
+    }
+    lab.exec("node1", "test ! -e /var/lib/etcd/member").await.unwrap();
+    lab.rrecover(&[&bootstrap[..], &["-e", "rr_repair=second-cluster"]].concat()).exits(0);
+    lab.assert_keys("node1").await;
+    assert_eq!(lab.members("node2").await.len(), 3);
+}
+
+/// Two members start a new cluster without data, so only the damaged database of the third has the keys.
+async fn damaged_data_is_not_given_up_for_an_empty_cluster(version: EtcdVersion) {
+    let mut lab = Rehearsal::three("emptied", version).await;
+    for host in ALL {
+        lab.stop_etcd(host).await.unwrap();
+    }
+    lab.inflict("node1", Fault::Corrupt).await.unwrap();
+    for host in ["node2", "node3"] {
+        lab.inflict(host, Fault::WipeData).await.unwrap();
+    }
+    lab.wait_for_quorum("node2").await;
+    lab.recover(&[]).exits(3).says("the data on node1 may have acknowledged writes");
+    lab.exec("node1", "test -e /var/lib/etcd/member/snap/db").await.unwrap();
 }

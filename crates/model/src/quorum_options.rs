@@ -92,7 +92,9 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
             .flat_map(|at| at.removed.clone())
             .collect();
         let mut counted = replicas.filter(|one| here.iter().any(|host| host == one.host));
-        let divided = counted.any(|one| one.ids().iter().any(|id| removed.contains(id)));
+        let is_alone = |one: Replica<'_>| one.members(false).len() == 1;
+        let divided =
+            counted.any(|one| is_alone(one) || one.ids().iter().any(|id| removed.contains(id)));
         (missing > 0 && silent.len() >= missing).then_some(Comeback {
             silent,
             missing,
@@ -114,7 +116,7 @@ pub(super) struct Comeback {
     missing: usize,
     /// The voters that are already available.
     here: Vec<String>,
-    /// Whether some member has removed an available voter from its member list, and so may have accepted writes alone.
+    /// Whether an available voter has left the others, or was removed by one of them. Either side may have more writes.
     divided: bool,
 }
 

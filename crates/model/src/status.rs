@@ -56,6 +56,9 @@ pub struct ClusterStatus {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store_error: Option<String>,
+    /// The peer URLs of the members outside the inventory that accept connections. They are tried only before a restore.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unlisted_members: Vec<String>,
 }
 
 impl ClusterStatus {

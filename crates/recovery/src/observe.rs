@@ -6,6 +6,7 @@ use super::session::Session;
 use super::standstill::{has_moved, is_at_standstill, is_leaderless};
 use indexmap::IndexSet;
 use rrecover_base::error::{Failure, Problem};
+use rrecover_model::decide::unlisted_members;
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::goal::Goal;
 use rrecover_model::kube::paths::KubePaths;
@@ -15,7 +16,7 @@ use rrecover_model::paths::EtcdPaths;
 use rrecover_model::quorum::unsettled_for;
 use rrecover_model::status::{ClusterStatus, EtcdHost, HostStatus, Unit};
 use rrecover_model::upstreams::keep_own;
-use rrecover_probe::{Awaited, ProbeHost, ProbeLimits, observe_telling};
+use rrecover_probe::{Awaited, ProbeHost, ProbeLimits, listening, observe_telling};
 use rrecover_ssh::Pool;
 use serde_json::{Map, Value};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -121,6 +122,13 @@ fn too_slow(status: &ClusterStatus) -> bool {
         || (!leaderless && kubes().any(runs) && !kubes().any(ready))
 }
 
+/// Tries, from the etcd hosts, the members outside the inventory.
+async fn add_unlisted_members(pool: &Pool, wanted: &WantedCluster, status: &mut ClusterStatus) {
+    let probed = status.hosts.iter().filter(|(_, host)| host.etcd.is_some());
+    let hosts: Vec<&String> = probed.map(|(name, _)| name).collect();
+    status.unlisted_members = listening(pool, &hosts, unlisted_members(wanted, status)).await;
+}
+
 impl Session {
     /// Probes every etcd and Kubernetes host, including broken ones, regardless of `--limit`. Repeats the probe while
     /// an election may be in progress or quorum is not yet verified.
@@ -198,6 +206,7 @@ impl Session {
             if !in_time || (!again && (looks > 1 || !slow)) {
                 Box::pin(self.add_past(pool, wanted, (hosts, &limits), &mut status)).await;
                 Box::pin(self.add_copies(wanted, &mut status)).await;
+                Box::pin(add_unlisted_members(pool, wanted, &mut status)).await;
                 keep_own(wanted, &mut status);
                 note_resumable(&mut status);
                 self.compare_layouts(&mut status);

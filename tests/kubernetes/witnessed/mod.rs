@@ -128,7 +128,7 @@ impl CommandWitness {
         code: Option<i32>,
         said: &str,
     ) -> Vec<String> {
-        let kept = announced(said);
+        let kept = announced(said, &command.before);
         let mut findings = Vec::new();
         for _ in 0..LOOKS {
             let after = Look::at(lab).await;
@@ -150,14 +150,21 @@ impl CommandWitness {
 }
 
 /// Returns the revision after which the output says that writes may be lost.
-fn announced(said: &str) -> u64 {
+fn announced(said: &str, before: &Look) -> u64 {
+    // What only a member that did not serve has, says nothing about the writes of those that did.
+    let is_of_others = |loss: &&str| {
+        let serving = &before.members;
+        loss.starts_with("writes that only the data on")
+            && !serving.is_empty()
+            && serving.keys().all(|host| !loss.contains(host))
+    };
     let losses = said.lines().filter_map(|line| line.trim().strip_prefix("data loss: "));
     let revision = |loss: &str| {
         let digits = loss.split_once("after revision ")?.1.split(|it: char| !it.is_ascii_digit());
         digits.take(1).find_map(|it| it.parse().ok())
     };
     losses
-        .filter(|it| !it.starts_with("none"))
+        .filter(|it| !it.starts_with("none") && !is_of_others(it))
         .map(|it| revision(it).unwrap_or(0))
         .min()
         .unwrap_or(u64::MAX)
@@ -234,8 +241,13 @@ fn a_loss_is_announced_from_its_revision_or_as_a_whole() {
         "none expected",
         "writes after revision 12 of node1, if any",
         "the objects on the lost pages",
+        "writes that only the data on node1 has, if any",
+        "writes that only the data on node2 has, if any",
     ];
-    assert_eq!(losses.map(|it| announced(&format!("  data loss: {it}\n"))), [u64::MAX, 12, 0]);
+    let member = look::Member { cluster: 1, keys: BTreeSet::new() };
+    let before = Look { members: [("node1".to_owned(), member)].into(), ..Look::default() };
+    let kept = losses.map(|it| announced(&format!("  data loss: {it}\n"), &before));
+    assert_eq!(kept, [u64::MAX, 12, 0, 0, u64::MAX]);
 }
 
 #[test]

@@ -59,8 +59,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         draft.warn("an interrupted run left the etcd operator's three-member minimum overridden; this run removes the override");
     }
     if draft.etcd.coordinator.is_none() {
-        return Err(RefusalBuilder::new("I-04", "SSH reaches no healthy etcd member")
-            .remedy("restore SSH access to a healthy etcd host, then try again"));
+        return Err(refuse::no_coordinator(view, &stays));
     }
     Ok(draft)
 }

@@ -1,7 +1,7 @@
 //! Builds the last-resort remediation, in which the operator declares hosts lost, and estimates its data loss.
 
 use super::draft::{LastResort, Outcome, RefusalBuilder};
-use super::recovery;
+use super::{recovery, unlisted};
 use crate::decision::Consent;
 use crate::decision::{Remedy, WantedCluster};
 use crate::etcd_view::EtcdView;
@@ -42,7 +42,8 @@ fn fence(view: &EtcdView<'_>, hosts: &[String]) -> Remedy {
     }
 }
 
-/// Returns the remediation that replaces `hosts`, by a restore if quorum is lost; `None` if it would be refused.
+/// Returns the remediation that replaces `hosts`, by a restore if quorum is lost. If it would be refused, returns
+/// only the advice to complete the inventory, if any.
 fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     let unseen = QuorumOptions::of(view).unknown(view);
     let draft = what_if(view, |wanted| {
@@ -54,7 +55,8 @@ fn replace(view: &EtcdView<'_>, hosts: &[String]) -> Option<Remedy> {
     });
     let marks = hosts.iter().map(|host| format!("`rrecover inventory mark-broken {host}`"));
     let (marks, list) = (marks.collect::<Vec<_>>().join(", "), listed(hosts, "and"));
-    if let Some(restore) = draft.ok()?.etcd.restore {
+    let Ok(draft) = draft else { return unlisted::add_to_inventory(view) };
+    if let Some(restore) = draft.etcd.restore {
         let way = format!("only if {list} can't be repaired: {marks}, then `{PLAY}`");
         return Some(Remedy::from(way).losing(restore.expected_loss));
     }

@@ -58,6 +58,7 @@ mod start;
 mod survivor;
 mod tidy;
 mod unfinished;
+mod unlisted;
 mod unsafe_settings;
 mod unseen_nodes;
 mod upgrade;
@@ -75,6 +76,7 @@ pub(super) use remedy::take_out;
 pub use restore_consent::RESTART_CONTROL_PLANE;
 #[doc(hidden)] // internal
 pub use unfinished::run_of_restore;
+pub use unlisted::unlisted_members;
 
 use self::draft::{DecisionBuilder, Outcome, RefusalBuilder};
 use self::refusal_rules::Stage;

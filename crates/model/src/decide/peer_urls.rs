@@ -1,8 +1,8 @@
 //! Plans to correct peer URLs. A peer URL is wrong if `force-new-cluster` set it to `localhost` or the host has moved.
 
 use super::draft::{DecisionBuilder, RefusalBuilder};
-use super::names;
 use super::names::coordinator;
+use super::{names, refuse};
 use crate::decision::{Action, ReaddressedMember};
 use crate::etcd_view::{EtcdNode, EtcdView};
 use crate::status::{Member, Reach};
@@ -36,8 +36,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     draft.action = Action::Follow;
     draft.etcd.coordinator = coordinator(view, &voters);
     if draft.etcd.coordinator.is_none() {
-        return Err(RefusalBuilder::new("I-04", "SSH reaches no healthy etcd member")
-            .remedy("restore SSH access to a healthy etcd host, then try again"));
+        return Err(refuse::no_coordinator(view, &voters));
     }
     let reached = |host: &String| {
         view.status.hosts.get(host).is_some_and(|seen| seen.reach == Reach::Reached)

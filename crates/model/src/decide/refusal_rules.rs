@@ -10,7 +10,8 @@ use self::Stage::{
 };
 use super::draft::{self, DecisionBuilder, RefusalBuilder};
 use super::{
-    divergence, external_etcd, join_address, limit, no_data, refuse, split_brain, unsafe_settings,
+    divergence, external_etcd, join_address, limit, no_data, refuse, split_brain, unlisted,
+    unsafe_settings,
 };
 use crate::etcd_view::EtcdView;
 
@@ -38,6 +39,8 @@ const RULES: &[(Check, &[Stage])] = &[
     (State(refuse::unseen_members), &[Restore, RollBack]),
     (State(refuse::unseen_hosts), &[NamedRestore]),
     (State(refuse::alive_without_ssh), &[Restore, NamedRestore, RollBack]),
+    (State(unlisted::still_running), &[Restore, NamedRestore, RollBack, Rebuild]),
+    (State(unlisted::peers_of_source), &[NamedRestore]),
     (Outcome(refuse::another_installer), &[MembersPlanned, Decided]),
     (Plan(refuse::denied_in_repair), &[MembersPlanned]),
     (Plan(refuse::removed_unseen), &[EtcdRecovered]),

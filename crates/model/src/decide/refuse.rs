@@ -129,6 +129,13 @@ pub(super) fn denied_members(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> 
     if denied.is_empty() { Ok(()) } else { Err(no_access(&denied)) }
 }
 
+/// Builds the refusal to change members when SSH reaches none of the healthy ones that `stay`.
+pub(super) fn no_coordinator(view: &EtcdView<'_>, stay: &[&EtcdNode<'_>]) -> RefusalBuilder {
+    RefusalBuilder::new("I-04", "SSH reaches no healthy etcd member that would remain")
+        .ways(unlisted(view, stay))
+        .remedy("restore SSH access to a healthy etcd host, then try again")
+}
+
 /// Refuses if a member is marked broken but is healthy, unless `trust_declared` is set.
 pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     let healthy: Vec<&EtcdNode<'_>> = view

@@ -3,7 +3,7 @@
 use super::dead_members::{dead_member, is_converged};
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::names::coordinator;
-use super::{api_endpoint, embedded, endpoints, grow, names, signers};
+use super::{api_endpoint, embedded, endpoints, grow, names, refuse, signers};
 use crate::decision::{Action, JoiningMember, WantedNode};
 use crate::etcd_view::{EtcdNode, EtcdView, names as names_of, seen};
 use crate::goal::Removal;
@@ -144,11 +144,7 @@ impl<'a> Leaving<'_, 'a> {
                 .remedy("get quorum back first: `rrecover play recover-control-plane`"));
         }
         if changes && etcd.coordinator.is_none() {
-            return Err(RefusalBuilder::new(
-                "I-04",
-                "SSH reaches no healthy etcd member that would remain",
-            )
-            .remedy("restore SSH access to a healthy etcd host, then try again"));
+            return Err(refuse::no_coordinator(view, &stays));
         }
         let voters = kept.len();
         if !etcd.dead.is_empty() && voters.is_multiple_of(2) {

@@ -130,15 +130,20 @@ impl<'a> Remaining<'a> {
         let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
         // A stopped member has no known name or address if its configuration comes only from the running process.
         let anonymous = ids.is_empty() && urls.is_empty() && !theirs.is_empty();
+        let removed = other.etcd.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
+        if members.is_empty() && own.ids().iter().any(|id| removed.contains(id)) {
+            return false;
+        }
         if (ids.is_empty() && !anonymous) || members.is_empty() {
             // Only the address of `other` is known.
             let listed = own.view().and_then(|view| view.members.as_ref());
             return listed.is_none_or(|all| all.iter().any(|one| share_url(&one.peer_urls, urls)));
         }
-        let removed = other.etcd.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
         // Without quorum, `own`'s member list may be stale, so only its own IDs are known to be current.
         let current = if self.serving.is_some() { members.clone() } else { own.ids() };
-        let has_left = if other.serving().is_some() {
+        // Without a database, only the log shows that the member has gone on alone.
+        let is_alone = other.etcd.progress.is_none() && other.view().is_none() && theirs.len() == 1;
+        let has_left = if other.serving().is_some() || is_alone {
             !theirs.is_empty() && !own.ids().iter().any(|id| theirs.contains(id))
         } else {
             current.iter().any(|id| removed.contains(id) && !theirs.contains(id))
@@ -156,11 +161,14 @@ impl<'a> Remaining<'a> {
         let alike = Replica::all(self.status).filter(|one| {
             one.members(false) == voters && one.ids().iter().any(|id| voters.contains(id))
         });
-        let forced = own.etcd.unsafe_settings.iter().any(|setting| setting.name == FORCE);
         other.serving().is_some()
             || alike.count() >= needed(voters.len())
-            || (forced && own.members(false).len() == 1)
+            || (is_forced(own) && own.members(false).len() == 1)
     }
+}
+
+fn is_forced(replica: Replica<'_>) -> bool {
+    replica.etcd.unsafe_settings.iter().any(|setting| setting.name == FORCE)
 }
 
 /// Compares a member's data with the quorum's. The quorum has the member's writes, unless data diverged or was lost.
@@ -179,9 +187,22 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
         }
         // The member is ahead either because it was read later or because the quorum has lost writes.
         (None, Some(stored)) if stored.revision > quorum.revision => return Relation::Unknown,
-        (None, _) => false,
+        (None, Some(_)) => false,
+        (None, None) if member.etcd.database_damaged && has_never_joined(quorum, member) => true,
+        // It may have left the others already, and a start would then make it a second cluster.
+        (None, None) if member.etcd.running_for.is_none() && is_forced(member) => true,
+        // The quorum may have lost writes with a disk, or the member may have served alone.
+        (None, None) => return Relation::Unknown,
     };
     if ahead { Relation::Newer } else { Relation::Contained }
+}
+
+/// Whether a voter has never published its client URLs to the quorum. Its data is then from an earlier cluster, as when
+/// its peers have lost theirs and started anew.
+fn has_never_joined(quorum: &MemberView, member: Replica<'_>) -> bool {
+    let urls = member.etcd.config.as_ref().map_or_default(|config| &config.peer_urls[..]);
+    let mut listed = quorum.members.iter().flatten().filter(|it| share_url(&it.peer_urls, urls));
+    listed.any(|it| !it.learner && it.client_urls.is_empty())
 }
 
 /// Returns the revision before a restore bumped it, if the host was restored from its own data and has never served.

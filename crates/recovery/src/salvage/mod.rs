@@ -145,7 +145,13 @@ pub(crate) fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
     // Data from before a restore forms no quorum with the restored data.
     let alike =
         |own: &EtcdHost| intact.clone().filter(|(_, it)| it.lineage() == own.lineage()).count();
-    let suffice = all().any(|(_, it)| is_suspect(it) && alike(it) >= needed(all().count()));
+    // Members that are unreachable, or outside the inventory, count towards the size of a quorum too.
+    let listed = |it: &EtcdHost| match &it.own_view {
+        Ok(view) => view.members.iter().flatten().filter(|it| !it.learner).count(),
+        Err(_) => it.stored_members.iter().flatten().filter(|it| !it.learner).count(),
+    };
+    let voters = all().map(|(_, it)| listed(it)).fold(all().count(), usize::max);
+    let suffice = all().any(|(_, it)| is_suspect(it) && alike(it) >= needed(voters));
     if has_quorum || suffice || !all().any(|(_, it)| is_suspect(it)) {
         return Vec::new();
     }

@@ -1,7 +1,7 @@
 //! Models damaged files, the salvage of them, and facts that a probe fails to read.
 
 use super::etcd::{Data, Etcd, Host, Writes};
-use super::probe::{members, named};
+use super::probe::{listening, members, named};
 use crate::salvage::{candidates, note};
 use rrecover_model::decision::SnapshotFile;
 use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, Holes, Salvage, Salvaged};
@@ -25,12 +25,19 @@ pub(super) enum Fact {
     Members,
     /// All answers of a member that runs.
     Status,
+    /// The other members in etcd's configuration. That of kubeadm's first control plane never lists them.
+    Peers,
 }
 
 impl Data {
     /// Whether etcd exits on these files.
     pub(super) fn is_torn(&self) -> bool {
         self.files.is_database_torn || self.files.is_log_torn
+    }
+
+    /// Whether the database or the log shows the members.
+    pub(super) fn shows_members(&self) -> bool {
+        !self.files.is_database_torn || !self.files.is_log_torn
     }
 
     /// The writes that can be read from these files alone.
@@ -44,6 +51,22 @@ impl Data {
 }
 
 impl Etcd {
+    /// Whether the inventory's hosts show a member outside it: their data lists it as started, or they have no data at
+    /// all, and it runs. Nothing shows a `force-new-cluster` there that has yet to take effect.
+    pub(super) fn is_traceable(&self, host: usize) -> bool {
+        let own = &self.hosts[host];
+        if own.is_forced() && own.data.as_ref().is_none_or(|it| it.members.len() > 1) {
+            return false;
+        }
+        let mut probed = self.hosts.iter().filter(|it| it.is_probed());
+        let data = probed.clone().flat_map(|it| &it.data);
+        let mut lists = data.filter(|it| it.shows_members()).peekable();
+        if lists.peek().is_none() {
+            return probed.all(|it| it.aside.is_empty()) && listening(self).any(|it| it == host);
+        }
+        lists.any(|it| it.members.iter().any(|peer| peer.host == host && peer.started))
+    }
+
     /// Whether the salvage of a host's files has all of their writes, if need be on another member's database.
     pub(super) fn is_exact(&self, own: &Data) -> bool {
         let is_base = |data: &Data| {
@@ -80,6 +103,9 @@ pub(super) fn hide(host: &Host, found: &mut EtcdHost) {
     if let (Ok(view), Some(Fact::Members)) = (&mut found.own_view, host.unread) {
         view.members = None;
     }
+    if let (Some(config), Some(Fact::Peers)) = (&mut found.config, host.unread) {
+        config.initial_cluster.retain(|(name, _)| *name == config.name);
+    }
 }
 
 /// Adds the examination of the files that the real probe would copy.
@@ -112,7 +138,7 @@ fn salvage(etcd: &Etcd, data: &Data) -> Salvage {
         // With holes, it is the highest one on the database's pages.
         revision: if is_exact || !is_database_torn { data.revision } else { 0 },
         // A torn log has lost its last entry.
-        last_entry: (data.term, data.index - u64::from(is_log_torn)),
+        last_entry: (data.term, data.index.saturating_sub(u64::from(is_log_torn))),
         holes: (!is_exact).then(|| Holes { doubtful: 1, ..Holes::default() }),
         ..Salvaged::default()
     };

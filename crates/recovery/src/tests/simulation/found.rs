@@ -1,5 +1,6 @@
 //! Checks short histories against expected outcomes: those that the simulation found, and one for each guard rule.
 
+use super::damage::Fact;
 use super::history::{Event, History};
 use super::operator::Turn;
 use super::run::{During, recover};
@@ -141,6 +142,30 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         with_turn(&[TearDatabase(2)], None, &[Wipe(0), TearLog(1), Wipe(2)]),
         // And from a torn database, because data from before the last restore was counted for its quorum.
         with_turn(&[TearDatabase(2), PowerOff(0)], None, &[TearDatabase(2), PowerOff(1)]),
+        // Only a learner was in the inventory, and nothing advised adding the voters.
+        with_turn(
+            &[Stop(1), Wipe(0)],
+            Some(During::Interrupt(16)),
+            &[Omit(2), Omit(1), Restart(0)],
+        ),
+        // A named restore started a second cluster beside the members that only its own data still listed.
+        faults(5, &[Omit(0), Omit(2), Omit(3), Force(1), PowerOff(1), Write]),
+        // Its peers exited as removed, and nothing advised adding the member that had gone on alone.
+        faults(5, &[Omit(3), Force(3), Restart(3)]),
+        // A member had gone on alone before its database was torn, and its revision was taken for the others'.
+        faults(3, &[Force(0), Restart(0), Write, TearDatabase(0), Write, Reinstall(1)]),
+        // "Nothing is lost" counted a stopped member that had gone on alone, while a fact was unreadable.
+        faults(3, &[Force(2), Restart(2), PowerOff(0), Write, Stop(2), Hide(1, Fact::Members)]),
+        // Such a member was started beside a quorum whose members were unreadable, and when its own database was.
+        faults(3, &[Force(2), Hide(0, Fact::Members), Force(0), Restart(0), Stop(2)]),
+        faults(3, &[Hide(2, Fact::Database), Force(2), Partition(2), Restart(2), Stop(2)]),
+        // A torn database was given up with "none expected": beside a new cluster, beside a quorum with an emptied disk,
+        // and after its member had served alone.
+        faults(3, &[TearDatabase(1), Wipe(0), PowerOff(0), Wipe(2), PowerOff(2)]),
+        faults(3, &[PowerOff(2), Write, Wipe(1), TearDatabase(0), PowerOff(1)]),
+        faults(3, &[Force(0), Restart(0), Write, TearDatabase(0)]),
+        // A torn database was not examined, because the probed hosts were taken for all members.
+        faults(5, &[Stop(0), MarkBroken(0), TearDatabase(4), Omit(2), PowerOff(3)]),
     ] {
         assert_eq!(history.violation(ALL), None, "{}", story(&history, ALL));
     }

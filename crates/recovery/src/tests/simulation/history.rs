@@ -50,14 +50,15 @@ fn fault(rng: &mut Rng, size: usize) -> Fault {
 /// Something that makes a fact unknown.
 fn obscurity(rng: &mut Rng, size: usize) -> Fault {
     let host = rng.usize(..size);
-    match rng.u8(..13) {
+    match rng.u8(..14) {
         0..3 => Fault::Omit(host),
         3..5 => Fault::Purge,
         5..8 => Fault::TearDatabase(host),
         8 => Fault::TearLog(host),
         fact => Fault::Hide(
             host,
-            [Fact::Database, Fact::Log, Fact::Members, Fact::Status][usize::from(fact - 9)],
+            [Fact::Database, Fact::Log, Fact::Members, Fact::Status, Fact::Peers]
+                [usize::from(fact - 9)],
         ),
     }
 }

@@ -39,6 +39,14 @@ impl Operator {
     /// # Errors
     /// The advice, if none of it can be followed.
     pub(super) fn take(&mut self, world: &mut World, turn: Turn) -> Result<bool, Vec<String>> {
+        // Only the operator knows of a host that nothing names any more.
+        for host in 0..world.etcd.hosts.len() {
+            if world.etcd.hosts[host].omitted && !world.etcd.is_traceable(host) {
+                world.note(|| format!("{} is added to the inventory", probe::name(host)));
+                world.etcd.hosts[host].omitted = false;
+                self.forget();
+            }
+        }
         let result = self.take_advice(world, turn);
         // Advice to fix what kept the probe from reading is taken by hand.
         let were_unread = world.etcd.hosts.iter_mut().filter_map(|it| it.unread.take()).count() > 0;
@@ -53,8 +61,8 @@ impl Operator {
         let (options, ways) = if let Some(refused) = self.refused.take() {
             refused
         } else {
-            let status = probe::status(&world.etcd, world.protections.unsafe_settings);
-            let diagnosis = assess(&probe::wanted(&world.etcd), &status);
+            let wanted = probe::wanted(&world.etcd);
+            let diagnosis = assess(&wanted, &probe::observe(world, &wanted));
             if diagnosis.verdict == Verdict::Ok && diagnosis.ways.is_empty() {
                 return Ok(false);
             }
@@ -73,13 +81,6 @@ impl Operator {
         }
         let adds = way.starts_with("add ") || way.contains("to the inventory");
         if adds && world.etcd.hosts.iter().any(|it| it.omitted) {
-            world.etcd.hosts.iter_mut().for_each(|it| it.omitted = false);
-            return true;
-        }
-        // Hosts without data show nothing of those that the inventory lacks, so only the operator knows of them.
-        let hosts = &world.etcd.hosts;
-        let is_known = hosts.iter().any(|it| it.is_probed() && it.data.is_some());
-        if way.contains("etcd_snapshot=") && !is_known && hosts.iter().any(|it| it.omitted) {
             world.etcd.hosts.iter_mut().for_each(|it| it.omitted = false);
             return true;
         }

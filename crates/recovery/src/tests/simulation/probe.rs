@@ -2,6 +2,8 @@
 
 use super::damage::{Fact, examine, hide};
 use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
+use super::world::World;
+use rrecover_model::decide::unlisted_members;
 use rrecover_model::decision::{WantedCluster, WantedHost};
 use rrecover_model::paths::Deployment;
 use rrecover_model::status::{
@@ -54,8 +56,8 @@ pub(super) fn wanted(etcd: &Etcd) -> WantedCluster {
     WantedCluster { hosts, bump_revision: 1_000_000_000, ..WantedCluster::default() }
 }
 
-/// One observation. Without `sees_settings`, the probe is one that misses unsafe settings.
-pub(super) fn status(etcd: &Etcd, sees_settings: bool) -> ClusterStatus {
+/// What the inventory's hosts show. Without `sees_settings`, the probe is one that misses unsafe settings.
+fn status(etcd: &Etcd, sees_settings: bool) -> ClusterStatus {
     let seen = |(at, host): (usize, &Host)| {
         if host.power != Power::On {
             return (
@@ -83,6 +85,24 @@ pub(super) fn status(etcd: &Etcd, sees_settings: bool) -> ClusterStatus {
         ClusterStatus { hosts: listed(etcd).map(seen).collect(), ..ClusterStatus::default() };
     examine(etcd, &mut status);
     status
+}
+
+/// One observation, which also tries the members outside the inventory.
+pub(super) fn observe(world: &World, wanted: &WantedCluster) -> ClusterStatus {
+    let status = status(&world.etcd, world.protections.unsafe_settings);
+    let mut unlisted_members = unlisted_members(wanted, &status);
+    unlisted_members.retain(|it| listening(&world.etcd).any(|host| url(host, 2380) == *it));
+    ClusterStatus { unlisted_members, ..status }
+}
+
+/// The hosts outside the inventory whose etcd accepts a connection from a host in it.
+pub(super) fn listening(etcd: &Etcd) -> impl Iterator<Item = usize> {
+    let is_asked = etcd.hosts.iter().any(|it| it.is_probed() && !it.partitioned);
+    let listens = move |(at, host): (usize, &Host)| {
+        let runs = !matches!(host.process, Process::Stopped | Process::Crashing);
+        (is_asked && host.omitted && runs && !host.partitioned).then_some(at)
+    };
+    etcd.hosts.iter().enumerate().filter_map(listens)
 }
 
 fn listed(etcd: &Etcd) -> impl Iterator<Item = (usize, &Host)> {

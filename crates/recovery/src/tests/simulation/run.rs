@@ -57,7 +57,7 @@ pub(super) fn recover(
     world.runs += 1;
     let mut wanted = wanted(world, options);
     wanted.consent.unattended = yes;
-    let status = probe::status(&world.etcd, world.protections.unsafe_settings);
+    let status = probe::observe(world, &wanted);
     succeed_unfinished(&status, &mut wanted);
     let guards = world.protections.guard;
     let id = wanted.run_id.clone();
@@ -95,7 +95,7 @@ fn wanted(world: &World, options: &str) -> WantedCluster {
         has_digest: true,
         revision: world.backup.revision,
         cluster_version: Some("3.6.0".into()),
-        time: None,
+        peer_urls: probe::members(&world.backup).into_iter().flat_map(|it| it.peer_urls).collect(),
         ..SnapshotFile::default()
     };
     WantedCluster {
@@ -180,10 +180,10 @@ impl Environment for ModelRun<'_> {
 
     fn notice(&self, _: &str) {}
 
-    async fn observe(&mut self, _: &WantedCluster) -> Result<ClusterStatus, Failure> {
+    async fn observe(&mut self, wanted: &WantedCluster) -> Result<ClusterStatus, Failure> {
         // Ctrl-C takes effect at the next step of a plan.
         let _ = self.next_step();
-        Ok(probe::status(&self.world.etcd, self.world.protections.unsafe_settings))
+        Ok(probe::observe(self.world, wanted))
     }
 
     async fn observe_result(

@@ -94,6 +94,7 @@ impl ModelRun<'_> {
             .or_else(|| restore.snapshot.as_ref().map(|_| self.world.backup.clone()));
         let saved = |host: &mut Host| match &host.restored {
             Some((_, kept)) if !restore.in_place.is_empty() => Some(kept.clone()),
+            _ if restore.source_dir == restore.data_dir => host.data.clone(),
             _ => host.data.clone().or_else(|| host.aside.last().map(|(_, data)| data.clone())),
         };
         let saved = self.on(at(&restore.host), saved)?;
