@@ -111,6 +111,16 @@ impl<'a> Remaining<'a> {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
 
+    /// Whether a start may make `other` a second cluster: it has `force-new-cluster`, and its data does not show whether
+    /// it has left the others already. etcd does not start on a damaged database.
+    pub(super) fn may_be_left_by(&self, other: Replica<'_>) -> bool {
+        self.replica.is_some_and(|own| own.host != other.host)
+            && is_forced(other)
+            && !other.etcd.database_damaged
+            && other.members(true).is_empty()
+            && other.etcd.progress.is_none()
+    }
+
     /// Whether `other` is known to have later writes.
     pub(super) fn is_behind(&self, other: Replica<'_>) -> bool {
         let by_revision = self.revision.zip(other.revision()).is_some_and(|(own, it)| it > own);
@@ -189,8 +199,6 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
         (None, Some(stored)) if stored.revision > quorum.revision => return Relation::Unknown,
         (None, Some(_)) => false,
         (None, None) if member.etcd.database_damaged && has_never_joined(quorum, member) => true,
-        // It may have left the others already, and a start would then make it a second cluster.
-        (None, None) if member.etcd.running_for.is_none() && is_forced(member) => true,
         // The quorum may have lost writes with a disk, or the member may have served alone.
         (None, None) => return Relation::Unknown,
     };

@@ -154,7 +154,8 @@ impl Guard {
             }
             let relation = remaining.relation(replica);
             let named = named_source || (gives_up && is_named(wanted, &host));
-            if relation == Relation::Newer && !named {
+            let may_split = starts && remaining.may_be_left_by(replica);
+            if (relation == Relation::Newer || may_split) && !named {
                 newer.push(replica);
             }
             if gives_up && relation != Relation::Contained {

@@ -159,6 +159,9 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         // Such a member was started beside a quorum whose members were unreadable, and when its own database was.
         faults(3, &[Force(2), Hide(0, Fact::Members), Force(0), Restart(0), Stop(2)]),
         faults(3, &[Hide(2, Fact::Database), Force(2), Partition(2), Restart(2), Stop(2)]),
+        faults(3, &[Hide(2, Fact::Database), Stop(1), Force(2), Partition(2), Restart(2), Stop(2)]),
+        // A torn database cannot serve, so it must not keep the others from being started.
+        faults(3, &[MarkBroken(0), Force(1), Stop(2), PowerOff(0), TearDatabase(1)]),
         // A torn database was given up with "none expected": beside a new cluster, beside a quorum with an emptied disk,
         // and after its member had served alone.
         faults(3, &[TearDatabase(1), Wipe(0), PowerOff(0), Wipe(2), PowerOff(2)]),
