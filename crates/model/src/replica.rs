@@ -4,6 +4,7 @@
 //! old disk. The member IDs in the data are reliable, so they take precedence whenever they can be read.
 
 use super::status::{ClusterStatus, DataContent, EtcdHost, MemberView, RestoreRecord};
+use super::unsafe_settings::FORCE;
 use super::url::share_url;
 
 /// A host with member data, intact or damaged, in its etcd data directory.
@@ -86,6 +87,20 @@ impl<'a> Replica<'a> {
         logs.clone().all(|it| it.last_entry <= own.last_entry)
             && members > 0
             && logs.count() >= crate::quorum::needed(voters.max(members))
+    }
+
+    /// Whether the host's configuration has `force-new-cluster`.
+    pub(super) fn is_forced(self) -> bool {
+        self.etcd.unsafe_settings.iter().any(|setting| setting.name == FORCE)
+    }
+
+    /// Whether only `force-new-cluster` shows that this member may have left the others, because its data is unreadable.
+    /// A damaged database does not count: etcd does not start on it.
+    pub(super) fn may_have_left(self) -> bool {
+        self.is_forced()
+            && !self.etcd.database_damaged
+            && self.members(true).is_empty()
+            && self.etcd.progress.is_none()
     }
 
     /// Returns the sorted IDs in this replica's member list; empty if unknown. Omits learners unless `learners` is set.

@@ -4,6 +4,7 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use crate::decision::{Action, Remedy};
 use crate::etcd_view::{EtcdNode, EtcdView, names, seen};
 use crate::goal::Goal;
+use crate::replica::Replica;
 use crate::status::{EtcdHost, UnsafeSetting};
 use crate::unsafe_settings::FORCE;
 use crate::words::PLAY;
@@ -22,22 +23,28 @@ fn forced<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
 
 /// Adds the removal of unsafe settings to a recovery. If the recovery has nothing to do or is refused,
 /// `force-new-cluster` is still removed, in a separate step: any restart of that member would split the cluster.
+/// That step keeps the setting where it is the only evidence of a split, so that a later run does not start the member.
 pub(super) fn remove_first(
     view: &EtcdView<'_>,
     way: Result<DecisionBuilder, RefusalBuilder>,
 ) -> Result<DecisionBuilder, RefusalBuilder> {
-    let is_due =
-        forced(view).iter().any(|node| !view.wanted.progress.started.contains(&node.label()));
+    let is_separate = !way.as_ref().is_ok_and(|draft| draft.action != Action::Nothing);
+    let keeps = |host: &String| {
+        is_separate && Replica::all(view.status).any(|it| it.host == host && it.may_have_left())
+    };
+    let is_due = |host: String| !view.wanted.progress.started.contains(&host) && !keeps(&host);
     let mut draft = match way {
-        Ok(draft) if draft.action != Action::Nothing => draft,
-        _ if is_due => DecisionBuilder::new(Action::Start),
+        Ok(draft) if !is_separate => draft,
+        _ if forced(view).iter().any(|node| is_due(node.label())) => {
+            DecisionBuilder::new(Action::Start)
+        }
         way => return way,
     };
     let settings = view.nodes.iter().map(|node| (node.label(), of(view, node)));
     let in_limit =
         |host: &String| view.wanted.limit.as_ref().is_none_or(|limit| limit.contains(host));
     draft.etcd.unsafe_settings =
-        settings.filter(|(host, all)| !all.is_empty() && in_limit(host)).collect();
+        settings.filter(|(host, all)| !all.is_empty() && in_limit(host) && !keeps(host)).collect();
     Ok(draft)
 }
 

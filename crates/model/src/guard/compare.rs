@@ -5,7 +5,6 @@ use crate::decision::WantedCluster;
 use crate::quorum::needed;
 use crate::replica::Replica;
 use crate::status::{ClusterStatus, MemberView};
-use crate::unsafe_settings::FORCE;
 use crate::url::share_url;
 
 /// The relation of a host's data to the data that is kept.
@@ -111,14 +110,9 @@ impl<'a> Remaining<'a> {
         self.serving.is_some() && other.view().is_none() && other.etcd.running_for.is_some()
     }
 
-    /// Whether a start may make `other` a second cluster: it has `force-new-cluster`, and its data does not show whether
-    /// it has left the others already. etcd does not start on a damaged database.
+    /// Whether a start may make `other` a second cluster.
     pub(super) fn may_be_left_by(&self, other: Replica<'_>) -> bool {
-        self.replica.is_some_and(|own| own.host != other.host)
-            && is_forced(other)
-            && !other.etcd.database_damaged
-            && other.members(true).is_empty()
-            && other.etcd.progress.is_none()
+        self.replica.is_some_and(|own| own.host != other.host) && other.may_have_left()
     }
 
     /// Whether `other` is known to have later writes.
@@ -173,12 +167,8 @@ impl<'a> Remaining<'a> {
         });
         other.serving().is_some()
             || alike.count() >= needed(voters.len())
-            || (is_forced(own) && own.members(false).len() == 1)
+            || (own.is_forced() && own.members(false).len() == 1)
     }
-}
-
-fn is_forced(replica: Replica<'_>) -> bool {
-    replica.etcd.unsafe_settings.iter().any(|setting| setting.name == FORCE)
 }
 
 /// Compares a member's data with the quorum's. The quorum has the member's writes, unless data diverged or was lost.

@@ -160,6 +160,19 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         faults(3, &[Force(2), Hide(0, Fact::Members), Force(0), Restart(0), Stop(2)]),
         faults(3, &[Hide(2, Fact::Database), Force(2), Partition(2), Restart(2), Stop(2)]),
         faults(3, &[Hide(2, Fact::Database), Stop(1), Force(2), Partition(2), Restart(2), Stop(2)]),
+        // A refused run had removed the setting, which was the only evidence.
+        faults(
+            3,
+            &[
+                Omit(0),
+                Hide(2, Fact::Database),
+                Stop(1),
+                Force(2),
+                Partition(2),
+                Restart(2),
+                Stop(2),
+            ],
+        ),
         // A torn database cannot serve, so it must not keep the others from being started.
         faults(3, &[MarkBroken(0), Force(1), Stop(2), PowerOff(0), TearDatabase(1)]),
         // A torn database was given up with "none expected": beside a new cluster, beside a quorum with an emptied disk,
