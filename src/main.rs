@@ -11,5 +11,5 @@ const VERSION: &str = git_version::git_version!(
 );
 
 fn main() -> ExitCode {
-    rrecover::cli::main_with_version(VERSION)
+    rrecover::cli::main(VERSION)
 }

@@ -6,30 +6,15 @@ use std::path::{Path, PathBuf};
 /// What each module of the playbook engine may import of the others.
 const PLAYBOOK: &[(&str, &[&str])] = &[
     ("event", &[]),
-    (
-        "exec",
-        &[
-            "error",
-            "event",
-            "inventory",
-            "journal",
-            "modules",
-            "plan",
-            "playbook",
-            "redact",
-            "template",
-            "text",
-            "transport",
-        ],
-    ),
-    ("inventory", &["error", "program", "text", "vault", "yaml"]),
-    ("journal", &["event", "plan", "redact"]),
-    ("modules", &["error", "redact", "template", "transport", "yaml"]),
-    ("plan", &["error", "inventory", "playbook", "template"]),
-    ("playbook", &["error", "modules", "template", "text", "vault", "yaml"]),
+    ("exec", &["event", "inventory", "journal", "modules", "plan", "playbook", "template"]),
+    ("inventory", &["program", "vault"]),
+    ("journal", &["event", "plan"]),
+    ("modules", &["template"]),
+    ("plan", &["inventory", "playbook", "template"]),
+    ("playbook", &["modules", "template", "vault"]),
     ("program", &[]),
-    ("template", &["error", "vault", "yaml"]),
-    ("vault", &["error", "program", "redact"]),
+    ("template", &["vault"]),
+    ("vault", &["program"]),
 ];
 
 /// The words that name each family of distributions, and the folders that are its home. Kubespray and kubeadm are the
@@ -46,9 +31,8 @@ const FAMILIES: [(&[&str], &[&str]); 5] = [
 ];
 
 /// Where every distribution may be named: the registries of distributions, steps and variables, their detection, the
-/// support matrix, the released paths, and the lab.
+/// support matrix, and the lab.
 const REGISTRIES: &[&str] = &[
-    "crates/backup/src/old_paths.rs",
     "crates/lab",
     "crates/model/src/detect.rs",
     "crates/model/src/distribution/mod.rs",
@@ -57,7 +41,6 @@ const REGISTRIES: &[&str] = &[
     "crates/steps/src/lib.rs",
     "crates/steps/src/modules.rs",
     "src/cli/lab",
-    "src/old_paths.rs",
 ];
 
 #[test]
@@ -87,7 +70,7 @@ fn the_model_does_no_io() {
     assert!(wrong.is_empty(), "the model must be pure: {wrong:#?}");
 }
 
-/// Comments and tests may name a distribution, and so may the line that imports its plays, and a released field.
+/// Comments and tests may name a distribution, and so may the line that imports its plays.
 #[test]
 fn no_distribution_is_named_outside_its_folder() {
     let mut wrong = Vec::new();
@@ -95,7 +78,6 @@ fn no_distribution_is_named_outside_its_folder() {
         let has = |name: &str| file.iter().any(|part| part == name);
         if REGISTRIES.iter().any(|place| file.starts_with(place))
             || line.starts_with("- import_playbook:")
-            || line == "pub openshift3: bool,"
         {
             continue;
         }

@@ -12,9 +12,9 @@ mod checkout;
 mod peers;
 
 use peers::{Records, repository};
-use rrecover::inventory::{Inventory, Sources, to_json, to_yaml};
-use rrecover::redact::Redactor;
-use rrecover::vault::{Identity, Vault};
+use rrecover_base::redact::Redactor;
+use rrecover_playbook::inventory::{Inventory, Sources, to_json, to_yaml};
+use rrecover_playbook::vault::{Identity, Vault};
 use serde_json::{Value, json};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -196,7 +196,7 @@ fn difference(question: &Question, answer: &Value) -> Option<String> {
     if answer["code"] != 0 {
         return Some(format!("{what}: Ansible failed: {}", answer["stderr"].as_str().unwrap()));
     }
-    let data = |text: &str| to_json(&rrecover::yaml::parse("", text).unwrap()[0].value());
+    let data = |text: &str| to_json(&rrecover_base::yaml::parse("", text).unwrap()[0].value());
     let theirs = answer["stdout"].as_str().unwrap();
     let (ours, theirs) = if what.ends_with("--yaml") {
         (data(ours), data(theirs))
@@ -405,7 +405,7 @@ fn patterns_select_what_ansible_selects_in_its_order() {
 fn encrypted_values_are_opened_when_they_are_read_and_never_rendered() {
     let cases = cases();
     let case = cases.iter().find(|case| case.name == "vault_values").unwrap();
-    let scope = rrecover::plan::HostScopes::new(&Arc::new(case.load()), "run").of("n1");
+    let scope = rrecover_playbook::plan::HostScopes::new(&Arc::new(case.load()), "run").of("n1");
     let question = |name: &str| {
         let shown = to_json(&json!({name: scope.get(name).unwrap().unwrap()}));
         let asked = ["n1", "-m", "debug", "-a", &format!("var={name}")];

@@ -11,8 +11,8 @@ mod docker;
 mod support;
 
 use docker::objects;
-use rrecover::lab::{DataDirectory, Fault, Kubernetes, KubernetesRelease, Lab, Power, Spec};
 use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Topology};
+use rrecover_lab::{DataDirectory, Fault, Kubernetes, KubernetesRelease, Lab, Power, Spec};
 use std::time::{Duration, Instant};
 use support::boot;
 

@@ -10,7 +10,7 @@ mod docker;
 mod support;
 
 use docker::objects;
-use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Groups, Lab, Power, Spec, Writer};
+use rrecover_lab::{DataDirectory, EtcdVersion, Fault, Groups, Lab, Power, Spec, Writer};
 use std::process::Command;
 use std::time::{Duration, Instant};
 use support::boot;

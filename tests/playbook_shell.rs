@@ -29,8 +29,8 @@ fn every_script_passes_shellcheck() {
     let statement = Regex::new(r"(?s)\{%.*?%\}").unwrap();
     let directory = tempfile::tempdir().unwrap();
     let mut files = Vec::new();
-    for text in rrecover::playbook::built_in_texts() {
-        for document in &rrecover::yaml::parse("playbook", text).unwrap() {
+    for text in rrecover_recovery::catalog::built_in_texts() {
+        for document in &rrecover_base::yaml::parse("playbook", text).unwrap() {
             for (name, script) in scripts(&document.value()) {
                 let script = statement.replace_all(script, "");
                 let script = expression.replace_all(&script, PLACEHOLDER);

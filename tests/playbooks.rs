@@ -3,14 +3,15 @@
 #[path = "support/layout.rs"]
 mod layout;
 
-use rrecover::cli::catalog::Modules;
-use rrecover::cluster::decision::{
+use rrecover_model::decision::{
     Action, DeadMember, EtcdDecision, EtcdPlaces, JoiningMember, Quorum, Restore, SnapshotFile,
 };
-use rrecover::cluster::kube::decision::KubeDecision;
-use rrecover::inventory::{Inventory, Sources};
-use rrecover::plan::{Plan, PlanInput, compile, text};
-use rrecover::playbook::{Playbook, built_in_names, built_in_text, built_in_texts, load};
+use rrecover_model::kube::decision::KubeDecision;
+use rrecover_playbook::inventory::{Inventory, Sources};
+use rrecover_playbook::plan::{Plan, PlanInput, compile, text};
+use rrecover_playbook::playbook::{Playbook, load};
+use rrecover_recovery::catalog::Modules;
+use rrecover_recovery::catalog::{built_in_names, built_in_text, built_in_texts};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -205,7 +206,7 @@ fn what_is_read_of_another_host_is_registered() {
 fn all_names() -> (String, BTreeSet<String>, BTreeSet<String>) {
     let (mut all, mut registered, mut defined) = (String::new(), BTreeSet::new(), BTreeSet::new());
     for text in built_in_texts() {
-        for one in &rrecover::yaml::parse("playbook", text).unwrap() {
+        for one in &rrecover_base::yaml::parse("playbook", text).unwrap() {
             names(&one.value(), &mut registered, &mut defined);
         }
         all += text;

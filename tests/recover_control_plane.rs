@@ -3,14 +3,14 @@
 #[path = "support/layout.rs"]
 mod layout;
 
-use rrecover::cli::catalog::Modules;
-use rrecover::cluster::decision::{
+use rrecover_model::decision::{
     Action, DeadMember, EtcdDecision, JoiningMember, Restore, SnapshotFile,
 };
-use rrecover::cluster::kube::decision::{ApiServer, JoiningNode, KubeDecision};
-use rrecover::modules::{self, Args};
-use rrecover::playbook::{Play, Playbook, Step, Task, load};
-use rrecover::template::Scope;
+use rrecover_model::kube::decision::{ApiServer, JoiningNode, KubeDecision};
+use rrecover_playbook::modules::{self, Args};
+use rrecover_playbook::playbook::{Play, Playbook, Step, Task, load};
+use rrecover_playbook::template::Scope;
+use rrecover_recovery::catalog::Modules;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -9,7 +9,7 @@ mod tiers;
 
 mod support;
 
-use rrecover::modules::{ModuleError, Outcome};
+use rrecover_playbook::modules::{ModuleError, Outcome};
 use serde_json::{Map, Value, json};
 use support::modules::{Container, Host, Oracle};
 

@@ -13,8 +13,10 @@ mod checkout;
 mod peers;
 
 use peers::{Records, repository};
-use rrecover::template::{OMIT, Scope, TemplateError, Whitespace, check_expression, check_text};
-use rrecover::yaml::{Node, NodeKind};
+use rrecover_base::yaml::{Node, NodeKind};
+use rrecover_playbook::template::{
+    OMIT, Scope, TemplateError, Whitespace, check_expression, check_text,
+};
 use serde_json::{Map, Value, json};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -48,7 +50,7 @@ fn read(file: &Path) -> Case {
     let name = file.file_name().unwrap().to_string_lossy().into_owned();
     let text = std::fs::read_to_string(file).unwrap();
     let documents =
-        rrecover::yaml::parse(&name, &text).unwrap_or_else(|problem| panic!("{problem}"));
+        rrecover_base::yaml::parse(&name, &text).unwrap_or_else(|problem| panic!("{problem}"));
     let Value::Object(mut content) = documents[0].value() else { panic!("{name}: no mapping") };
     let vars = content.remove("vars").map_or_else(Map::new, |v| v.as_object().unwrap().clone());
     let mut questions = Vec::new();
@@ -225,7 +227,7 @@ impl Found {
                     let text = std::fs::read_to_string(&path).unwrap();
                     let name = path.display().to_string();
                     // Files below `files/` and `templates/` need not be YAML of Ansible's.
-                    for node in rrecover::yaml::parse(&name, &text).unwrap_or_default() {
+                    for node in rrecover_base::yaml::parse(&name, &text).unwrap_or_default() {
                         self.node(&node, false);
                     }
                 }

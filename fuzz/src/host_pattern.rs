@@ -1,7 +1,7 @@
 //! Host patterns, over one inventory.
 
 use super::inventory;
-use rrecover::inventory::Inventory;
+use rrecover_playbook::inventory::Inventory;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 

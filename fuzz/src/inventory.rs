@@ -1,8 +1,9 @@
 //! Inventories in memory, and what holds for each of them.
 
-use rrecover::error::Problems;
-use rrecover::inventory::{Change, Edit, Inventory, Sources, UNSAFE_KEY, to_yaml};
-use rrecover::vault::VAULT_KEY;
+use rrecover_base::error::Problems;
+use rrecover_inventory::Edit;
+use rrecover_playbook::inventory::{Change, Inventory, Sources, UNSAFE_KEY, to_yaml};
+use rrecover_playbook::vault::VAULT_KEY;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -1,6 +1,6 @@
 //! Places of mistakes.
 
-use rrecover::error::Problem;
+use rrecover_base::error::Problem;
 
 /// Every mistake that stands in `file` stands inside of its text, and says what it is.
 pub fn inside<'a>(problems: impl IntoIterator<Item = &'a Problem>, file: &str, text: &str) {

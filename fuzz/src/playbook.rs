@@ -1,8 +1,8 @@
 //! The playbook loader, with the modules that there are.
 
 use super::places;
-use rrecover::cli::catalog::Modules;
-use rrecover::playbook::{Entry, load_text};
+use rrecover_playbook::playbook::{Entry, load_text};
+use rrecover_recovery::catalog::Modules;
 
 /// There is no such directory, so there is nothing to import.
 const FILE: &str = "/nonexistent/site.yml";

@@ -1,7 +1,7 @@
 //! `ssh_config`: read, and asked about several hosts.
 
 use super::places;
-use rrecover::transport::settings::SshConfig;
+use rrecover_ssh::settings::SshConfig;
 use std::path::Path;
 
 const NAME: &str = "ssh_config";

@@ -2,7 +2,7 @@
 //!
 //! The first byte says how the rest is taken: as a template, an expression, a condition, or a file.
 
-use rrecover::template::{Scope, Whitespace, check_expression, check_text};
+use rrecover_playbook::template::{Scope, Whitespace, check_expression, check_text};
 use serde_json::{Value, json};
 use std::path::Path;
 

@@ -1,6 +1,6 @@
 //! Files as editors save them: what is read is text, and is written again as it was found.
 
-use rrecover::text;
+use rrecover_base::text;
 
 pub fn run(data: &[u8]) {
     match text::decode_with_form(data.to_vec()) {

@@ -7,9 +7,9 @@ use super::places;
 use aes::Aes256;
 use aes::cipher::{KeyIvInit as _, StreamCipher as _};
 use hmac::{Hmac, KeyInit as _, Mac as _};
-use rrecover::error::{Location, Problem};
-use rrecover::redact::{Redactor, Secret};
-use rrecover::vault::{Identity, Sealed, Vault};
+use rrecover_base::error::{Location, Problem};
+use rrecover_base::redact::{Redactor, Secret};
+use rrecover_playbook::vault::{Identity, Sealed, Vault};
 use sha2::Sha256;
 use std::sync::LazyLock;
 

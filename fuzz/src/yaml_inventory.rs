@@ -1,7 +1,7 @@
 //! YAML (and JSON) inventories, and the YAML reader and writer below them.
 
 use super::{inventory, places};
-use rrecover::yaml::{self, Layout, Node, NodeKind};
+use rrecover_base::yaml::{self, Layout, Node, NodeKind};
 
 pub fn run(data: &[u8]) {
     let Ok(text) = std::str::from_utf8(data) else { return };

@@ -26,7 +26,6 @@ pub mod runs;
 pub mod state;
 mod undo;
 
-pub use crate::old_paths::cli::*;
 pub use rrecover_options::{configuration, shared as options, sources, typed};
 pub use rrecover_recovery::{opening as session, screen};
 
@@ -47,7 +46,6 @@ use std::process::ExitCode;
 /// tested; 10 warning, 11 critical, 12 unknown (only `diagnose --exit-code`).
 #[derive(Debug, Parser)]
 #[command(name = "rrecover", version, max_term_width = 100)]
-#[doc(hidden)] // internal
 pub struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -83,14 +81,8 @@ enum Command {
     Man(meta::ManArgs),
 }
 
-/// Runs the command line of this process.
-pub fn main() -> ExitCode {
-    main_with_version(env!("CARGO_PKG_VERSION"))
-}
-
-/// Like [`main`], with the text that `--version` prints after the name. Public only for the binary.
-#[doc(hidden)]
-pub fn main_with_version(version: &'static str) -> ExitCode {
+/// Runs the command line of this process. `--version` prints `version` after the name.
+pub fn main(version: &'static str) -> ExitCode {
     let screen = Screen::new(OutputForm::Human, 0);
     if let Ok(line) = std::env::var(completion::LINE)
         && std::env::args_os().len() == 1
@@ -140,11 +132,7 @@ const SHOWN: &str =
 
 /// Sends log messages, such as the lab's progress, to stderr; `RRECOVER_LOG` selects other targets.
 fn show_progress() {
-    let mut targets = std::env::var("RRECOVER_LOG").unwrap_or_else(|_| SHOWN.to_owned());
-    // A public module's name selects the crate that has its code.
-    for name in ["backup", "lab", "recovery"] {
-        targets = targets.replace(&format!("rrecover::{name}"), &format!("rrecover_{name}"));
-    }
+    let targets = std::env::var("RRECOVER_LOG").unwrap_or_else(|_| SHOWN.to_owned());
     let filter = tracing_subscriber::EnvFilter::try_new(targets)
         .unwrap_or_else(|_| tracing_subscriber::EnvFilter::new(SHOWN));
     // Only a second subscriber could fail, and there is none.

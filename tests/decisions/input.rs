@@ -1,8 +1,8 @@
 //! The input of the cases: inventories and probe output that `tools/record.py` recorded, or stand-ins derived from them.
 
-use rrecover::cluster::decision::{OpenedBackup, OpenedHost, SnapshotFile, WantedCluster};
-use rrecover::cluster::paths::Deployment;
-use rrecover::cluster::status::ClusterStatus;
+use rrecover_model::decision::{OpenedBackup, OpenedHost, SnapshotFile, WantedCluster};
+use rrecover_model::paths::Deployment;
+use rrecover_model::status::ClusterStatus;
 use std::path::{Path, PathBuf};
 
 /// A state that is not recorded: `certificates`, but all of them except those of CAs expire tomorrow.

@@ -9,16 +9,17 @@ mod summary;
 
 use clap::Parser;
 use input::Input;
-use rrecover::cli::options::{OutputForm, TargetOptions};
-use rrecover::cli::screen::Screen;
-use rrecover::cli::session::{Opening, Session};
-use rrecover::cluster::decide;
-use rrecover::cluster::decision::{Decision, Refusal};
-use rrecover::cluster::goal::{Goal, NAMES};
-use rrecover::error::Failure;
-use rrecover::plan::Plan;
-use rrecover::playbook::load;
-use rrecover::recovery::{Run, RunOptions, Selection};
+use rrecover_base::error::Failure;
+use rrecover_model::decide;
+use rrecover_model::decision::{Decision, Refusal};
+use rrecover_model::goal::{Goal, NAMES};
+use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_playbook::plan::Plan;
+use rrecover_playbook::playbook::load;
+use rrecover_recovery::Session;
+use rrecover_recovery::opening::Opening;
+use rrecover_recovery::screen::Screen;
+use rrecover_recovery::{Run, RunOptions, Selection};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use summary::Summary;
@@ -188,7 +189,7 @@ fn decided(
         Ok(decision) => decision,
         Err(refusal) => return Ok(Err(refusal)),
     };
-    let playbooks = vec![load(name, &rrecover::cli::catalog::Modules)?];
+    let playbooks = vec![load(name, &rrecover_recovery::catalog::Modules)?];
     let selection = Selection { playbooks: vec![name.into()], ..Selection::default() };
     let screen = Arc::new(Screen::new(OutputForm::Json, 0));
     let run =

@@ -1,9 +1,9 @@
 //! The screen before the question.
 
 use super::input::{EXPIRING, Input};
-use rrecover::cluster::decision::Decision;
-use rrecover::plan::Plan;
-use rrecover::report::{Style, summary};
+use rrecover_model::decision::Decision;
+use rrecover_playbook::plan::Plan;
+use rrecover_report::{Style, summary};
 
 const COLUMNS: usize = 80;
 

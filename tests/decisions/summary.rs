@@ -1,7 +1,7 @@
 //! Decisions and plans as short text, in which a reviewer can read a change.
 
-use rrecover::cluster::decision::{Action, Decision, Refusal};
-use rrecover::plan::{Plan, PlannedPlay, PlannedTask, Settled};
+use rrecover_model::decision::{Action, Decision, Refusal};
+use rrecover_playbook::plan::{Plan, PlannedPlay, PlannedTask, Settled};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 

@@ -2,9 +2,9 @@
 
 use crate::cluster::{Cluster, Way, etcd, make_ca, make_certificate};
 use crate::support::{in_time, one_version};
-use rrecover::cluster::assess;
-use rrecover::cluster::decision::{Diagnosis, MemberVerdict, Verdict, WantedCluster, WantedHost};
-use rrecover::cluster::status::{ClusterStatus, PeerAnswer};
+use rrecover_model::assess;
+use rrecover_model::decision::{Diagnosis, MemberVerdict, Verdict, WantedCluster, WantedHost};
+use rrecover_model::status::{ClusterStatus, PeerAnswer};
 use std::path::Path;
 
 fn assessed(cluster: &Cluster, status: &ClusterStatus) -> Diagnosis {

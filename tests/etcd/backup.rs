@@ -3,13 +3,13 @@
 use crate::cluster::{Cluster, Way, host};
 use crate::keys::{Keys, said};
 use crate::support::{Process, eventually, one_version, sent};
-use rrecover::backup::{
+use rrecover_backup::{
     Archive, Backup, BackupError, Content, EtcdSource, Host, MANIFEST, Manifest, Store, VERSION,
 };
-use rrecover::cluster::kube::paths::KubePaths;
-use rrecover::cluster::paths::EtcdPaths;
-use rrecover::cluster::snapshot_file::inspect;
-use rrecover::transport::private_key;
+use rrecover_formats::snapshot_file::inspect;
+use rrecover_model::kube::paths::KubePaths;
+use rrecover_model::paths::EtcdPaths;
+use rrecover_ssh::private_key;
 use rrecover_testing::{free_port, newest_etcd};
 use std::path::Path;
 use std::process::{Command, Stdio};

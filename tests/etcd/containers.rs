@@ -1,8 +1,8 @@
 //! Containers that no kubelet starts come back as they were, on a real Docker.
 
 use crate::support::{eventually, sent};
-use rrecover::backup::{Host, commands};
-use rrecover::transport::LocalConnection;
+use rrecover_backup::{Host, commands};
+use rrecover_ssh::LocalConnection;
 use serde_json::Value;
 use std::process::Command;
 use std::sync::Arc;

@@ -2,13 +2,11 @@
 
 use crate::cluster::{Cluster, Node, Way, etcd, host, make_ca};
 use crate::support::{eventually, in_time, versions};
-use rrecover::cluster::decide::decide;
-use rrecover::cluster::decision::{Action, WantedCluster, WantedHost};
-use rrecover::cluster::probe::{AccessError, ProbeLimits, observe};
-use rrecover::cluster::status::{
-    Alarm, ClusterStatus, DataContent, LeftoverKind, MemberView, Reach,
-};
-use rrecover::transport::Pool;
+use rrecover_model::decide::decide;
+use rrecover_model::decision::{Action, WantedCluster, WantedHost};
+use rrecover_model::status::{Alarm, ClusterStatus, DataContent, LeftoverKind, MemberView, Reach};
+use rrecover_probe::{AccessError, ProbeLimits, observe};
+use rrecover_ssh::Pool;
 use rrecover_testing::newest_etcd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
@@ -233,7 +231,7 @@ async fn half_of_the_hosts_hanging_costs_one_deadline() {
     for number in 4..=10 {
         let name = format!("node{number}");
         connections.push(host(&name, Way::Hanging));
-        targets.push(rrecover::cluster::probe::ProbeHost { name, ..targets[0].clone() });
+        targets.push(rrecover_probe::ProbeHost { name, ..targets[0].clone() });
     }
     let limits = ProbeLimits::default();
     let status = in_time("the member that runs answers", async || {

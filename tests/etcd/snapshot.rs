@@ -1,8 +1,8 @@
 //! `cluster::snapshot_file` against snapshots that etcd itself wrote.
 
 use crate::support::{LoneEtcd, versions};
-use rrecover::cluster::etcd_json;
-use rrecover::cluster::snapshot_file::{SnapshotError, inspect};
+use rrecover_formats::snapshot_file::{SnapshotError, inspect};
+use rrecover_probe::etcd_json;
 use rrecover_testing::newest_etcd;
 use sha2::{Digest, Sha256};
 use std::path::{Path, PathBuf};

@@ -4,11 +4,11 @@ use crate::keys::{Keys, said};
 use crate::support::{Process, eventually};
 use crate::wire::{Cut, Way, Wire};
 use bytes::Bytes;
-use rrecover::backup::{
+use rrecover_backup::{
     Access, Archive, Backup, BackupError, Content, Manifest, Part, SavedHost, Store, VERSION, list,
     prune,
 };
-use rrecover::transport::private_key;
+use rrecover_ssh::private_key;
 use rrecover_testing::free_port;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

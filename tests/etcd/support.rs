@@ -1,7 +1,7 @@
 //! Real etcd processes on loopback, ended by their process ids.
 
 use clap::ValueEnum as _;
-use rrecover::lab::{EtcdVersion, etcd_programs};
+use rrecover_lab::{EtcdVersion, etcd_programs};
 use rrecover_testing::{completed, free_port, newest_etcd};
 use std::io::Write;
 use std::path::{Path, PathBuf};

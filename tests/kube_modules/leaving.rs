@@ -1,7 +1,7 @@
 //! Tests the removal of a powered-off node: its pods, its volumes and the Node object.
 
 use crate::servers::Servers;
-use rrecover::modules::ModuleError;
+use rrecover_playbook::modules::ModuleError;
 use serde_json::{Value, json};
 
 slow!(a_machine_that_is_off_is_let_go_of);

@@ -1,7 +1,7 @@
 //! Tests that `kubeadm_config` updates the members in a configuration that kubeadm itself uploaded.
 
 use crate::servers::Servers;
-use rrecover::modules::{ModuleError, Outcome};
+use rrecover_playbook::modules::{ModuleError, Outcome};
 use rrecover_testing::write_script;
 use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt as _;

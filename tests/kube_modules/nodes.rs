@@ -1,7 +1,7 @@
 //! Tests how `kube_node` inspects, changes and waits for nodes.
 
 use crate::servers::Servers;
-use rrecover::modules::ModuleError;
+use rrecover_playbook::modules::ModuleError;
 use rrecover_testing::write_script;
 use serde_json::{Value, json};
 use std::time::Duration;
@@ -18,7 +18,7 @@ fn with(name: &str, state: &str, key: &str, value: Value) -> Value {
     args
 }
 
-fn error(result: Result<rrecover::modules::Outcome, ModuleError>) -> String {
+fn error(result: Result<rrecover_playbook::modules::Outcome, ModuleError>) -> String {
     match result {
         Err(error) => error.to_string(),
         Ok(outcome) => panic!("it worked: {outcome:?}"),

@@ -60,7 +60,7 @@ fn base64(bytes: &[u8]) -> String {
     String::from_utf8(base64.wait_with_output().unwrap().stdout).unwrap()
 }
 
-fn reasons(outcome: &rrecover::modules::Outcome) -> Vec<String> {
+fn reasons(outcome: &rrecover_playbook::modules::Outcome) -> Vec<String> {
     let refused = outcome.values["refused"].as_array().unwrap().iter();
     let text = |one: &Value, key: &str| one[key].as_str().unwrap().to_owned();
     refused.map(|one| format!("{}: {}", text(one, "name"), text(one, "reason"))).collect()

@@ -2,7 +2,7 @@
 //! simulated; mounts, processes, interfaces and files are real.
 
 use crate::support::modules::Container;
-use rrecover::modules::{ModuleError, Outcome};
+use rrecover_playbook::modules::{ModuleError, Outcome};
 use serde_json::{Value, json};
 
 slow!(a_host_that_leaves_keeps_what_cannot_be_made_anew);

@@ -1,8 +1,8 @@
 //! Runs etcd, an API server and a controller manager for the tests.
 
 use crate::support::modules::Host;
-use rrecover::lab::{EtcdVersion, etcd_programs};
-use rrecover::modules::{ModuleError, Outcome};
+use rrecover_lab::{EtcdVersion, etcd_programs};
+use rrecover_playbook::modules::{ModuleError, Outcome};
 use rrecover_testing::{completed, free_port};
 use serde_json::{Value, json};
 use std::io::Write as _;
@@ -23,7 +23,7 @@ pub(crate) struct Servers {
 
 /// The programs that the lab builds from Debian's source, once.
 fn programs() -> PathBuf {
-    completed(rrecover::lab::kubernetes_programs()).unwrap()
+    completed(rrecover_lab::kubernetes_programs()).unwrap()
 }
 
 /// The directory that a script of `tests/tools` prints.

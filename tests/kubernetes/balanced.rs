@@ -2,7 +2,7 @@
 
 use crate::keys::said;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 use std::process::Command;
 
 const ALL: [&str; 3] = ["node1", "node2", "node3"];

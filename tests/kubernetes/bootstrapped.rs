@@ -2,7 +2,7 @@
 
 use crate::keys::Keys;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// What must be the same afterwards, through the API server of `node1`.
 async fn known(cluster: &Rehearsal) -> String {

@@ -1,7 +1,7 @@
 //! What `diagnose` names: one cluster, broken in one way after another, beside hosts that hang.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 use std::time::{Duration, Instant};
 
 /// Kubelets are missed after 40 s, and a container that ends is started again after a pause.

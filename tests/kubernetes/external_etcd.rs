@@ -3,7 +3,7 @@
 use crate::bootstrapped::back_up;
 use crate::from_packages::{eventually, run};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Groups;
+use rrecover_lab::Groups;
 
 const MANIFEST: &str = "/etc/kubernetes/manifests/etcd.yaml";
 /// Writes 9 MB that no compaction frees.

@@ -2,7 +2,7 @@
 
 use crate::rehearsal::Rehearsal;
 use crate::witness::Witness;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 pub(crate) async fn all_certificates_expire_and_then_a_worker_goes_off(cluster: &mut Rehearsal) {
     let worker = &cluster.worker();

@@ -1,7 +1,7 @@
 //! etcd's members come and go by themselves, and whoever counts on them and on API servers follows.
 
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Groups;
+use rrecover_lab::Groups;
 
 const NOTHING: &str = "no changes needed";
 const UIDS: &str = "get nodes -o jsonpath='{.items[*].metadata.uid}'";

@@ -2,7 +2,7 @@
 
 use crate::recovered::planes;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Groups;
+use rrecover_lab::Groups;
 
 const SERVERS: &str = "awk '$1 == \"server\" { print $3 }' /etc/haproxy/haproxy.cfg | sort";
 

@@ -5,7 +5,7 @@ use crate::crash_matrix::{CrashMatrix, kill_at_every_record};
 use crate::cut_off::start_until_step;
 use crate::escalation::Become;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 pub(crate) async fn killed_while_a_worker_leaves_and_joins(cluster: &mut Rehearsal) {
     let all = ["node1", "node2", "node3"];

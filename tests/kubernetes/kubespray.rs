@@ -4,7 +4,7 @@ use crate::bootstrapped::back_up;
 use crate::recovered::planes;
 use crate::rehearsal::Rehearsal;
 use futures_util::future::join_all;
-use rrecover::lab::{Groups, Kubespray, Spec};
+use rrecover_lab::{Groups, Kubespray, Spec};
 use std::collections::BTreeSet;
 
 const CONTROL_PLANES: [&str; 3] = ["node1", "node2", "node3"];

@@ -3,7 +3,7 @@
 
 use crate::cut_off::{last_words, start_until_step};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Groups;
+use rrecover_lab::Groups;
 
 /// The admission configuration is mounted over `/etc/kubernetes`, and names another file there.
 const HARDEN: &str = r#"set -e

@@ -2,7 +2,7 @@
 
 use crate::cut_off::kill_at;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 
 pub(crate) async fn a_worker_gets_an_api_proxy_although_no_other_worker_is_left(
     cluster: &mut Rehearsal,

@@ -3,7 +3,7 @@
 use crate::moved::Moving;
 use crate::recovered::planes;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// Starts a server on the node $1, and on the node $2 a client that calls it by name and logs each result.
 const START: &str = r#"set -e

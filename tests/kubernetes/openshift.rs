@@ -4,7 +4,7 @@
 
 use crate::cut_off::{Operator, kill_at};
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::{Fault, Spec};
+use rrecover_lab::{Fault, Spec};
 use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::process::Command;

@@ -1,7 +1,7 @@
 //! The API servers do not listen on 6443, and the inventory says so.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// Sets up a control plane as if the cluster had been built with port 8443.
 const MOVE: &str = r"set -e

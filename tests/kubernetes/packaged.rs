@@ -2,7 +2,7 @@
 //! `bin_dir`, and without a group `k8s_cluster`.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 use std::process::Command;
 
 const MOVE: &str = "set -e; cd /usr/local/bin; mv kubelet kubeadm kubectl /usr/bin/

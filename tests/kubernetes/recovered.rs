@@ -2,7 +2,7 @@
 //! one command brings back three that are ready, and nothing that the cluster knew is lost.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 
 /// What must be the same afterwards, through the API server of `host`: namespaces, the nodes that
 /// survive, pods that run, and what was written.

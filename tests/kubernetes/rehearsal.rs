@@ -4,7 +4,7 @@ use crate::cut_off::{Operator, rrecover};
 use crate::evidence::Evidence;
 use crate::support::{TestLab, boot};
 use crate::witnessed::{CommandWitness, Look, Witnessed, wait_for};
-use rrecover::lab::{Groups, Spec};
+use rrecover_lab::{Groups, Spec};
 use std::ops::{Deref, DerefMut};
 use std::path::PathBuf;
 use std::process::Command;

@@ -2,7 +2,7 @@
 //! balancer.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// No proxy, manifest, etcd or API of those that stay knows the address any more.
 async fn no_trace(cluster: &Rehearsal, node: &str, stays: &[&str]) {

@@ -1,7 +1,7 @@
 //! `recover-certificates`: all certificates of Kubernetes ended, on every node.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// Asks for the certificate of node $2 as a new node does; the request is called $1. kubeadm lets no other group
 /// ask, and approves the requests of its own at once.

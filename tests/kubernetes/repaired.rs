@@ -1,7 +1,7 @@
 //! A cluster as kubeadm's documentation leaves it: a host is repaired, and two are lost by someone without an inventory.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 const BREAK: &str = "systemctl disable --now kubelet
 cd /etc/kubernetes; rm manifests/kube-apiserver.yaml pki/sa.key pki/apiserver.crt; pkill -9 -x kube-apiserver";

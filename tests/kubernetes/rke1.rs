@@ -4,7 +4,7 @@ use crate::cut_off::{Operator as _, kill_at};
 use crate::rehearsal::{Ran, Rehearsal};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rrecover::lab::{EtcdVersion, Fault, Groups, Kubernetes, KubernetesRelease, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Fault, Groups, Kubernetes, KubernetesRelease, Layout, Spec};
 use serde_json::Value;
 use std::path::PathBuf;
 use std::process::Command;

@@ -3,7 +3,7 @@
 //! worker.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 
 /// How a host is set up, and since when it runs so: nothing of it changes when it is left alone.
 const STATE: &str = "systemctl show kubelet containerd --property=ExecMainStartTimestamp; \

@@ -2,7 +2,7 @@
 
 use crate::bootstrapped::back_up;
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 const SITES: &str = "api-port certificate-directory hardened-by-kubeadm patches admission-policy data-disk \
                      runtime-socket pod-logs release-directory json-manifests manifest-directory kubelet-drop-ins";

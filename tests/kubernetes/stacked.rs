@@ -4,7 +4,7 @@
 use crate::bootstrapped::back_up;
 use crate::recovered::{lose_the_etcd_of_two, lose_the_first, planes, reinstall_two};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 /// Nothing of a control plane is left on the host.
 const LEFT: &str = "! pgrep -x etcd && ! systemctl is-active kubelet && ! test -e /etc/kubernetes && \

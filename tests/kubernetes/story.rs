@@ -2,7 +2,7 @@
 
 use crate::rehearsal::Rehearsal;
 use futures_util::FutureExt as _;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::panic::AssertUnwindSafe;
 use std::time::Instant;
 

@@ -2,7 +2,7 @@
 
 use crate::variation::seed;
 use clap::ValueEnum;
-use rrecover::lab::{ContainerdRelease, KubernetesRelease, Spec};
+use rrecover_lab::{ContainerdRelease, KubernetesRelease, Spec};
 
 /// The value of an environment variable, spelt as for `rrecover lab up`.
 fn forced<T: ValueEnum>(variable: &str) -> Option<T> {

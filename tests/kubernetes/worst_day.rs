@@ -1,7 +1,7 @@
 //! The commands of the guides, from the first backup to a total loss, with the inventory that `discover` writes.
 
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 const SECRET: &str = "kubectl -n shop get secret till -o jsonpath={.data.code} | base64 -d";
 const RESTORE: &str =

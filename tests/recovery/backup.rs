@@ -3,7 +3,7 @@
 use super::keys::Keys;
 use super::planted;
 use super::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 use crate::cut_off::kill_at;
 use crate::rehearsal::{ALL, Rehearsal};
 use crate::undone::{ROLL_BACK, assert_data, latest_run, snapshot_then_write};
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 
 slow!(it_waits_for_a_healthy_cluster_and_recoveries_still_know_which_data_is_newer);
 

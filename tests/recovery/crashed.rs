@@ -7,7 +7,7 @@ use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
 use super::snapshot::save;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 on_one_version!(killed_at_four_points_with_quorum_lost);
 on_one_version!(slow:

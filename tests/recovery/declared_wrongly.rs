@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 on_one_version!(a_healthy_member_is_declared_broken);
 on_one_version!(slow: a_dead_member_is_left_out, an_unseen_member_is_not_taken_for_lost);

@@ -1,7 +1,7 @@
 //! A disk that is slow, or only not mounted, is named.
 
 use super::rehearsal::Rehearsal;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::process::Command;
 
 ci!(a_slow_disk_is_named_afterwards_and_an_unmounted_one_is_not_given_up);

@@ -5,7 +5,7 @@ use super::cut_off::{signal, start_until_step};
 use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Fault};
+use rrecover_lab::{EtcdVersion, Fault};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
 

@@ -7,7 +7,7 @@ use super::on_one_version;
 use super::rehearsal::{ALL, Ran, Rehearsal};
 use super::snapshot::save;
 use super::witness::Witness;
-use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
+use rrecover_lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
 on_one_version!(two_hosts_are_destroyed);
 on_one_version!(slow:

@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 on_one_version!(one_command_has_it_take_writes_again_and_names_what_fills_it);
 

@@ -3,7 +3,7 @@
 use super::keys::Keys;
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
-use rrecover::lab::{EtcdVersion, Spec};
+use rrecover_lab::{EtcdVersion, Spec};
 use serde_json::Value;
 
 on_one_version!(

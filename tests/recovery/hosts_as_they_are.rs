@@ -3,7 +3,7 @@
 
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal};
-use rrecover::lab::{DataDirectory, EtcdVersion, Spec};
+use rrecover_lab::{DataDirectory, EtcdVersion, Spec};
 
 on_one_version!(the_host_key_changed);
 on_one_version!(slow: no_room_for_the_copy, the_sudo_password_is_wrong);

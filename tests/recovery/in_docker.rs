@@ -3,7 +3,7 @@
 use super::keys::Keys;
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Layout, Spec};
 
 on_one_version!(members_in_containers_are_backed_up_lost_and_replaced);
 

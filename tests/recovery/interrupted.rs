@@ -3,7 +3,7 @@
 use super::cut_off::{Operator as _, last_words, rrecover, signal, start_until_step};
 use super::on_one_version;
 use super::rehearsal::{ALL, Ran, Rehearsal};
-use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
+use rrecover_lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
 ci!(resume_does_not_restore_again, without_data_every_known_copy_is_listed);
 

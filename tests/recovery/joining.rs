@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Spec};
+use rrecover_lab::{EtcdVersion, Spec};
 
 on_one_version!(a_host_that_cannot_join_weakens_nobody);
 

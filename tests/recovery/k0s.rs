@@ -2,7 +2,7 @@
 
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, is_discovered, is_maintained, one_survives};
-use rrecover::lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Layout, Spec};
 
 slow!(controllers_of_k0s_come_back, a_single_controller_is_maintained);
 

@@ -4,7 +4,7 @@ use super::cut_off::start_until_step;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, one_survives};
-use rrecover::lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Layout, Spec};
 
 slow!(
     servers_of_k3s_come_back,

@@ -4,7 +4,7 @@ use super::k3s::{BROUGHT, KUBECTL};
 use super::k3s_single::{CONFIG, DB, backed_up_sqlite, on, server, typed};
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored};
-use rrecover::lab::{Layout, Spec};
+use rrecover_lab::{Layout, Spec};
 
 slow!(
     a_new_server_gets_its_own_name_in_the_file_that_a_flag_names,

@@ -3,7 +3,7 @@
 use super::k3s::{BROUGHT, KUBECTL};
 use super::rehearsal::{Ran, Rehearsal};
 use super::servers::{Brought, is_discovered, is_maintained};
-use rrecover::lab::{Layout, Spec};
+use rrecover_lab::{Layout, Spec};
 
 slow!(
     a_server_with_etcd_comes_back_from_its_own_snapshot,

@@ -3,7 +3,7 @@
 use super::cut_off::{count, kill_at, last_words, run_directories, signal, start_until_step};
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 on_one_version!(
     asleep_while_another_run_takes_over_it_does_nothing_more,

@@ -5,7 +5,7 @@ use super::keys::Keys;
 use super::rehearsal::{ALL, Rehearsal};
 use crate::{NEWEST, OLDEST};
 use futures_util::future::join_all;
-use rrecover::lab::{EtcdVersion, etcd_programs};
+use rrecover_lab::{EtcdVersion, etcd_programs};
 use std::process::Command;
 use std::time::{Duration, Instant};
 

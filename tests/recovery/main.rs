@@ -100,7 +100,7 @@ mod unreadable_log;
 mod updated;
 mod worst_day;
 
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 const OLDEST: EtcdVersion = EtcdVersion::V3_4;
 const NEWEST: EtcdVersion = EtcdVersion::V3_7;

@@ -1,7 +1,7 @@
 //! MicroShift: one host, whose server starts etcd and tells it its settings.
 
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Layout, Spec, etcd_programs};
+use rrecover_lab::{Fault, Layout, Spec, etcd_programs};
 
 ci!(microshift_comes_back);
 

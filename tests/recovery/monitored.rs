@@ -4,7 +4,7 @@ use super::keys::said;
 use super::on_one_version;
 use super::promtool::checked_metrics;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

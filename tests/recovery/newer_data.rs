@@ -3,7 +3,7 @@
 use super::cut_off::{last_words, signal, start_until_step};
 use super::on_one_version;
 use super::rehearsal::{ALL, Rehearsal, snapshot_in};
-use rrecover::lab::{EtcdVersion, Fault};
+use rrecover_lab::{EtcdVersion, Fault};
 
 on_one_version!(
     force_new_cluster_is_removed_wherever_it_is_set,

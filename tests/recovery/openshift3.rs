@@ -3,7 +3,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Layout, Spec};
 
 ci!(a_run_that_was_killed_is_finished_with_a_quorum_and_without);
 slow!(

@@ -6,7 +6,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::{Rehearsal, snapshot_in};
-use rrecover::lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Layout, Spec};
 use std::fmt::Write as _;
 use std::path::Path;
 

@@ -1,7 +1,7 @@
 //! A backup of another cluster supplies neither data nor files, unless the operator asks for that.
 
 use super::rehearsal::Rehearsal;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 
 ci!(the_backup_of_another_cluster_is_refused);
 

@@ -4,7 +4,7 @@
 use super::cut_off::kill_at;
 use super::keys::Keys;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Kubernetes, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Kubernetes, Layout, Spec};
 
 ci!(
     an_etcd_that_no_unit_runs_is_seen_through_its_process,

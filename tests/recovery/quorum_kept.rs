@@ -3,7 +3,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Writer};
+use rrecover_lab::{EtcdVersion, Writer};
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(60);

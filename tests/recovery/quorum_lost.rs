@@ -3,7 +3,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{DataDirectory, EtcdVersion, Fault, Spec};
+use rrecover_lab::{DataDirectory, EtcdVersion, Fault, Spec};
 
 /// `make test` runs the main job on each etcd that Debian has, and `.ci/run` also on the newest.
 mod two_of_three_dead_and_the_survivor_is_listed_last {

@@ -4,7 +4,7 @@ use crate::cut_off::{Operator, rrecover};
 use crate::evidence::Evidence;
 use crate::keys::Keys;
 use crate::support::{TestLab, boot};
-use rrecover::lab::{EtcdVersion, Groups, Spec};
+use rrecover_lab::{EtcdVersion, Groups, Spec};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::ops::{Deref, DerefMut};

@@ -3,7 +3,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;

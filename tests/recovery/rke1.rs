@@ -3,7 +3,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{Layout, Spec};
+use rrecover_lab::{Layout, Spec};
 use serde_json::json;
 
 ci!(members_in_containers_of_rke_come_back);

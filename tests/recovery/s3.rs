@@ -3,7 +3,7 @@
 use crate::cut_off::signal;
 use crate::keys::said;
 use crate::rehearsal::{Ran, Rehearsal, Running, snapshot_in};
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use rrecover_testing::free_port;
 use std::process::{Command, Stdio};
 

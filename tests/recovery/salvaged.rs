@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Spec};
+use rrecover_lab::{EtcdVersion, Spec};
 
 on_one_version!(the_only_member_is_salvaged_and_undo_puts_its_files_back);
 on_one_version!(slow: three_damaged_members_are_salvaged, a_backup_and_the_log_have_every_write);

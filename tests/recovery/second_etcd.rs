@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Spec};
+use rrecover_lab::{EtcdVersion, Spec};
 
 on_one_version!(a_host_with_two_members_is_lost_replaced_and_removed);
 

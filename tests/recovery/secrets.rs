@@ -2,7 +2,7 @@
 
 use super::canaries::{PLANT, assert_none_leaks};
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{Layout, Spec};
+use rrecover_lab::{Layout, Spec};
 
 ci!(etcd_keeps_its_secrets);
 slow!(the_stand_ins_keep_their_secrets, k3s_keeps_its_secrets, k0s_keeps_its_secrets);

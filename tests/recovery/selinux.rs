@@ -5,7 +5,7 @@
 use crate::keys::said;
 use crate::rehearsal::{Ran, Rehearsal, Running};
 use crate::support::reserve_machine;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use rrecover_testing::free_port;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};

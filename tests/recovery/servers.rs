@@ -3,7 +3,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::{Ran, Rehearsal, snapshot_in};
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 use std::path::{Path, PathBuf};
 
 /// Only a server that once joined is left, and the run that makes it a cluster is killed at `point`. The others come back

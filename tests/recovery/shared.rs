@@ -3,7 +3,7 @@
 use super::cut_off::{last_words, rrecover, signal, start_until_step};
 use super::killed::RECOVER;
 use super::rehearsal::{ALL, Ran, Rehearsal};
-use rrecover::lab::{Lab, Spec};
+use rrecover_lab::{Lab, Spec};
 use std::time::{Duration, Instant};
 
 ci!(another_bastion_resumes_a_run_whose_lease_has_expired);

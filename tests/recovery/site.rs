@@ -3,7 +3,7 @@
 use crate::rehearsal::{Ran, Rehearsal, Running};
 use crate::rolled_back::client;
 use etcd_client::{Client, DeleteOptions, GetOptions, PutOptions, Txn, TxnOp};
-use rrecover::lab::{EtcdVersion, Spec, etcd_programs};
+use rrecover_lab::{EtcdVersion, Spec, etcd_programs};
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::fs;

@@ -6,7 +6,7 @@ use super::killed::RECOVER;
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
 use base64::Engine as _;
-use rrecover::lab::{EtcdVersion, Spec};
+use rrecover_lab::{EtcdVersion, Spec};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

@@ -1,7 +1,7 @@
 //! The example units and those of `backup init` run under systemd, on a host that reaches etcd over SSH.
 
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::path::Path;
 
 slow!(an_ssh_failure_is_called_one, the_services_take_backups_over_ssh);

@@ -2,7 +2,7 @@
 
 use crate::rehearsal::Ran;
 use regex::Regex;
-use rrecover::lab::Lab;
+use rrecover_lab::Lab;
 use std::path::Path;
 use std::process::{Command, Stdio};
 

@@ -2,7 +2,7 @@
 
 use crate::cut_off::{kill_at, last_words, run_directories, signal, start_until_step};
 use crate::rehearsal::{ALL, Rehearsal};
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::path::PathBuf;
 
 ci!(a_rollback_is_undone_with_its_last_writes_and_so_is_the_undo);

@@ -2,7 +2,7 @@
 
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover::lab::EtcdVersion;
+use rrecover_lab::EtcdVersion;
 
 on_one_version!(slow:
     the_last_writes_are_given_up_only_when_the_operator_agrees,

@@ -1,7 +1,7 @@
 //! etcd's programs are exchanged on one member after another, while a client writes.
 
 use super::rehearsal::Rehearsal;
-use rrecover::lab::{EtcdVersion, Writer, etcd_programs};
+use rrecover_lab::{EtcdVersion, Writer, etcd_programs};
 use std::time::Duration;
 
 slow!(a_cluster_of_3_4_becomes_one_of_3_5, members_that_an_upgrade_would_bring_back_are_named);

@@ -4,7 +4,7 @@ use crate::cut_off::{rrecover, signal};
 use crate::rehearsal::{ALL, Ran, Rehearsal, Running};
 use crate::rolled_back::client;
 use crate::site::{Site, Writer, state_of};
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -1,8 +1,6 @@
 //! What worked with an earlier commit still works (docs/upgrading.md). Each directory here has a commit's name, and
-//! what its build printed, wrote and stored; `tests/released_crate.rs` is the same for the crate, and
-//! `tests/recovery/released.rs` for hosts.
+//! what its build printed, wrote and stored; `tests/recovery/released.rs` does the same on hosts.
 
-mod command_line;
 mod playbooks;
 mod stored;
 

@@ -1,7 +1,7 @@
 //! Backups and journals of runs.
 
 use super::{home, released, rrecover, well};
-use rrecover::cluster::snapshot_file::inspect;
+use rrecover_formats::snapshot_file::inspect;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use tempfile::TempDir;
@@ -32,7 +32,7 @@ fn a_backup_opens_whole() {
     let tar = opened.join("node1.files.tar");
     let (settings, _) = well(Command::new("tar").arg("-xOf").arg(tar).arg("etc/etcd.env"));
     assert!(settings.contains("ETCD_NAME=etcd1\n"), "{settings}");
-    assert_eq!(rrecover::backup::opened(&opened).unwrap().hosts[0].host, "node1");
+    assert_eq!(rrecover_backup::opened(&opened).unwrap().hosts[0].host, "node1");
 }
 
 /// Unpacks a release's backups into a new home, and returns that and the file `naming` the store, which is adjusted.

@@ -2,7 +2,7 @@
 
 use crate::server::{Answer, bastion, kind};
 use jiff::Timestamp;
-use rrecover::journal::{Record, State};
+use rrecover_playbook::journal::{Record, State};
 use russh::keys::{PrivateKey, load_secret_key};
 use serde_json::Value;
 use std::collections::HashMap;

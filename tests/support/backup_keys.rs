@@ -2,7 +2,7 @@
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
-use rrecover::backup::{Identities, Recipients, Trusted};
+use rrecover_backup::{Identities, Recipients, Trusted};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 

@@ -7,7 +7,7 @@
 //! With `RRECOVER_KILL_SEED`, only every eighth record is a kill point, and the seed selects which.
 
 use crate::cut_off::{EXITED, Operator, hosts_of_step, kill_when, last_words, run_directories};
-use rrecover::lab::Lab;
+use rrecover_lab::Lab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::PathBuf;

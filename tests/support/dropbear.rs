@@ -1,7 +1,7 @@
 //! A real dropbear server for one test, as small systems have it.
 
 use super::sshd::free_address;
-use rrecover::transport::settings::{Credentials, Endpoint, Trust};
+use rrecover_ssh::settings::{Credentials, Endpoint, Trust};
 use std::fs;
 use std::net::TcpStream;
 use std::path::{Path, PathBuf};

@@ -1,7 +1,7 @@
 //! Ways to become root other than plain sudo, set up on the hosts of a lab with the real programs.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use rrecover::lab::Lab;
+use rrecover_lab::Lab;
 
 /// The only way in which a host lets the login user become root.
 #[derive(Clone, Copy)]

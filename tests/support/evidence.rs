@@ -2,8 +2,8 @@
 //! support matrix is generated from that record.
 
 use crate::cut_off::run_directories;
-use rrecover::lab::{Layout, Spec};
 use rrecover_lab::Topology;
+use rrecover_lab::{Layout, Spec};
 use std::path::Path;
 use std::process::{Command, Output};
 

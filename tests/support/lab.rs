@@ -1,7 +1,7 @@
 //! Labs for tests: named after the test process, and gone when the test ends however it ends.
 
 use clap::ValueEnum as _;
-use rrecover::lab::{Lab, Layout, Spec};
+use rrecover_lab::{Lab, Layout, Spec};
 use std::cell::RefCell;
 use std::fs::File;
 use std::ops::{Deref, DerefMut};

@@ -1,10 +1,9 @@
 //! Modules on a host that is reached by a command of this machine: a container or a changed root.
 
 use async_trait::async_trait;
-use rrecover::modules::{Args, Context, ModuleError, NoTemplates, Outcome, Peers, find};
-use rrecover::transport::{
-    BoxStream, Command, Connection, Input, Output, RunAs, Sink, TransportError,
-};
+use rrecover_playbook::modules::{Args, Context, ModuleError, NoTemplates, Outcome, Peers};
+use rrecover_ssh::{BoxStream, Command, Connection, Input, Output, RunAs, Sink, TransportError};
+use rrecover_steps::modules::find;
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -199,11 +198,11 @@ pub(crate) struct Container {
 impl Container {
     /// Boots one. `options` are further ones of `docker run`.
     pub(crate) async fn boot(tag: &str, options: &[String]) -> Self {
-        let image = rrecover::lab::host_image().await.unwrap_or_else(|error| panic!("{error}"));
+        let image = rrecover_lab::host_image().await.unwrap_or_else(|error| panic!("{error}"));
         let name = format!("rrecover-test-{tag}-{}", std::process::id());
         let start = ["run", "--detach", "--name", &name, "--hostname", tag, "--stop-signal"];
         let options: Vec<&str> = options.iter().map(String::as_str).collect();
-        let rights = [&start[..], &["SIGRTMIN+3"], &rrecover::lab::RIGHTS, &options, &[&image]];
+        let rights = [&start[..], &["SIGRTMIN+3"], &rrecover_lab::RIGHTS, &options, &[&image]];
         docker(&rights.concat());
         let host = Host::behind(&["docker", "exec", "--interactive", &name]);
         let container = Self { name, host };

@@ -2,9 +2,9 @@
 //!
 //! Needs root, since logging in does. Whatever is made is removed on drop.
 
-use rrecover::redact::Secret;
-use rrecover::transport::settings::{Credentials, Endpoint, Route, Trust};
-use rrecover::transport::{RunAs, Target};
+use rrecover_base::redact::Secret;
+use rrecover_ssh::settings::{Credentials, Endpoint, Route, Trust};
+use rrecover_ssh::{RunAs, Target};
 use std::fs;
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt as _;
@@ -263,7 +263,7 @@ impl User {
 
     /// To become this user, or another one, by `method`.
     pub(crate) fn run_as(
-        method: rrecover::transport::RunAsMethod,
+        method: rrecover_ssh::RunAsMethod,
         user: &str,
         password: Option<&str>,
     ) -> RunAs {

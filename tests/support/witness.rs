@@ -2,7 +2,7 @@
 
 #![allow(dead_code, reason = "each test binary uses its own part")]
 
-use rrecover::lab::{Lab, Operation, Writer};
+use rrecover_lab::{Lab, Operation, Writer};
 use std::time::Duration;
 
 const PATIENCE: Duration = Duration::from_secs(90);

@@ -1,8 +1,8 @@
 //! Logging in.
 
 use super::help::*;
-use rrecover::redact::Secret;
-use rrecover::transport::settings::Method;
+use rrecover_base::redact::Secret;
+use rrecover_ssh::settings::Method;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};

@@ -1,7 +1,7 @@
 //! Hosts that show certificates; OpenSSH's own client has to judge each of them alike.
 
 use super::help::*;
-use rrecover::transport::{HostKeyPolicy, Target};
+use rrecover_ssh::{HostKeyPolicy, Target};
 use std::path::Path;
 use std::process::Command as Process;
 

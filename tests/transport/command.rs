@@ -166,7 +166,7 @@ async fn a_peer_that_falls_silent_is_found_while_a_command_runs() {
 async fn a_lost_connection_is_made_anew_when_the_host_is_back() {
     let mut sshd = Sshd::start(&["HostKey /etc/ssh/ssh_host_ed25519_key"]);
     let mut target = sshd.target("root");
-    endpoint(&mut target).trust.policy = rrecover::transport::HostKeyPolicy::AcceptNew;
+    endpoint(&mut target).trust.policy = rrecover_ssh::HostKeyPolicy::AcceptNew;
     endpoint(&mut target).trust.files = vec![sshd.path().join("new")];
     let pool = Pool::new(vec![target]);
     let connection = connect(&pool).await;

@@ -1,8 +1,8 @@
 //! Files to, from and between hosts.
 
 use super::help::*;
-use rrecover::transport::files::{FileError, Place, download, relay, upload};
-use rrecover::transport::{LocalConnection, RunAsMethod};
+use rrecover_ssh::files::{FileError, Place, download, relay, upload};
+use rrecover_ssh::{LocalConnection, RunAsMethod};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 use tempfile::TempDir;

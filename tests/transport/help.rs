@@ -4,7 +4,7 @@ pub(crate) use crate::support::sshd::{
     Sshd, User, endpoint, free_address, make_key, make_key_with, signal, target,
 };
 pub(crate) use bytes::Bytes;
-pub(crate) use rrecover::transport::{Command, Connection, Input, Pool, Sink, TransportError};
+pub(crate) use rrecover_ssh::{Command, Connection, Input, Pool, Sink, TransportError};
 pub(crate) use std::sync::Arc;
 pub(crate) use std::time::{Duration, Instant};
 pub(crate) use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

@@ -1,7 +1,7 @@
 //! Whom we talk to.
 
 use super::help::*;
-use rrecover::transport::{HostKeyPolicy, Target};
+use rrecover_ssh::{HostKeyPolicy, Target};
 use std::path::PathBuf;
 use std::process::Command as Process;
 

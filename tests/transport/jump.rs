@@ -1,8 +1,8 @@
 //! Bastions.
 
 use super::help::*;
-use rrecover::transport::settings::{Endpoint, Route};
-use rrecover::transport::{RunAs, Target};
+use rrecover_ssh::settings::{Endpoint, Route};
+use rrecover_ssh::{RunAs, Target};
 
 fn through(name: &str, last: &Sshd, jump: Vec<Endpoint>) -> Target {
     let route = Route::Ssh { endpoint: Box::new(last.endpoint("root")), jump };

@@ -2,8 +2,8 @@
 
 use super::help::*;
 use crate::support::dropbear::Dropbear;
-use rrecover::transport::RunAsMethod::Sudo;
-use rrecover::transport::files;
+use rrecover_ssh::RunAsMethod::Sudo;
+use rrecover_ssh::files;
 use std::path::Path;
 
 const FREE: &str = "@USER@ ALL=(ALL) NOPASSWD: ALL";
@@ -120,9 +120,7 @@ async fn dropbear_takes_a_password_and_is_a_bastion() {
     hop.credentials.password = Some(user.password.clone());
     let host = Sshd::start(&[]);
     let mut target = host.target("root");
-    let rrecover::transport::settings::Route::Ssh { jump, .. } = &mut target.route else {
-        panic!()
-    };
+    let rrecover_ssh::settings::Route::Ssh { jump, .. } = &mut target.route else { panic!() };
     jump.push(hop);
     assert_eq!(stdout(&connect(&Pool::new(vec![target])).await, "echo in").await, "in\n");
 }

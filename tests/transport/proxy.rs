@@ -1,8 +1,8 @@
 //! `ssh_config` at work: proxy commands, bastions it names, algorithms, addresses, the agent.
 
 use super::help::*;
-use rrecover::transport::settings::SshConfig;
-use rrecover::transport::{Defaults, Target};
+use rrecover_ssh::settings::SshConfig;
+use rrecover_ssh::{Defaults, Target};
 use serde_json::json;
 use std::path::Path;
 

@@ -2,8 +2,8 @@
 
 use super::help::*;
 use super::run_as::{carries_everything, reason};
-use rrecover::transport::RunAs;
-use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
+use rrecover_ssh::RunAs;
+use rrecover_ssh::RunAsMethod::{Doas, Su, Sudo};
 use rrecover_testing::write_script;
 use std::path::Path;
 

@@ -2,8 +2,8 @@
 
 use super::help::*;
 use super::root_shell::calls_for_everything;
-use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
-use rrecover::transport::{LocalConnection, RunAs, files};
+use rrecover_ssh::RunAsMethod::{Doas, Su, Sudo};
+use rrecover_ssh::{LocalConnection, RunAs, files};
 use rrecover_testing::write_script;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
 
@@ -14,7 +14,7 @@ fn become_root(user: &User) -> RunAs {
     User::run_as(Sudo, "root", Some(user.password.expose()))
 }
 
-pub(crate) fn reason(result: Result<rrecover::transport::Output, TransportError>) -> String {
+pub(crate) fn reason(result: Result<rrecover_ssh::Output, TransportError>) -> String {
     match result.unwrap_err() {
         TransportError::RunAs { reason, .. } => reason,
         other => panic!("not a run-as error: {other}"),

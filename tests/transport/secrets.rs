@@ -1,7 +1,7 @@
 //! Secrets stay where they belong.
 
 use super::help::*;
-use rrecover::transport::RunAsMethod::{Doas, Su, Sudo};
+use rrecover_ssh::RunAsMethod::{Doas, Su, Sudo};
 use std::path::Path;
 
 /// Every file below a directory that holds the text.

@@ -1,6 +1,6 @@
 //! `ssh_config` as OpenSSH reads it: `ssh -G` is the oracle.
 
-use rrecover::transport::settings::{Options, SshConfig};
+use rrecover_ssh::settings::{Options, SshConfig};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;

@@ -28,7 +28,6 @@ mod keys;
 mod manifest;
 mod object_store;
 mod objects;
-mod old_paths;
 mod opened;
 mod prune;
 mod rehearsal;

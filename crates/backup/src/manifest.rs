@@ -211,7 +211,6 @@ impl Manifest {
     }
 
     /// Why parts that were asked for are not in the backup; `None` if it is complete.
-    #[doc(hidden)] // internal
     pub fn gaps(&self) -> Option<String> {
         let reasons: Vec<&str> = self.missing.iter().map(|one| one.reason.as_str()).collect();
         (!reasons.is_empty()).then(|| reasons.join("; "))

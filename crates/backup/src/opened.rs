@@ -14,7 +14,6 @@ const PIECE: usize = 1 << 20;
 
 impl Part {
     /// Whether it is a server's SQLite database.
-    #[doc(hidden)] // internal
     pub fn is_sqlite(&self) -> bool {
         self.name.ends_with(super::manifest::SQLITE)
     }

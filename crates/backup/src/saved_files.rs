@@ -66,7 +66,6 @@ impl RepairSource {
     ///
     /// # Errors
     /// The store or the key fails, or the file cannot be written.
-    #[doc(hidden)] // internal
     pub async fn snapshot(&self) -> Result<Option<PathBuf>, Failure> {
         let backup = Backup::trusted(&self.store, &self.id, &self.trusted).await?;
         let mut parts = backup.manifest.parts.iter();

@@ -32,13 +32,11 @@ impl Trusted {
     }
 
     /// Whoever has this key.
-    #[doc(hidden)] // internal
     pub fn of(key: &PrivateKey) -> Self {
         Self(vec![key.public_key().clone()])
     }
 
     /// The keys as in `id_ed25519.pub`, without their comments.
-    #[doc(hidden)] // internal
     pub fn public_keys(&self) -> Vec<String> {
         self.0
             .iter()
@@ -47,13 +45,11 @@ impl Trusted {
     }
 
     /// Whether the signatures of this key count.
-    #[doc(hidden)] // internal
     pub fn has(&self, key: &PrivateKey) -> bool {
         self.check("", &ManifestAuthor(key.public_key().clone())).is_ok()
     }
 
     /// Reads public keys from the text of the file `path`.
-    #[doc(hidden)] // internal
     pub fn parse(text: &str, path: &Path) -> Result<Self, BackupError> {
         let wrong = |reason: String| BackupError::Key { key: path.display().to_string(), reason };
         let lines =
@@ -106,7 +102,6 @@ impl ManifestAuthor {
 
 impl ManifestAuthor {
     /// The key as a line of `id_ed25519.pub`.
-    #[doc(hidden)] // internal
     pub fn public_key(&self) -> String {
         self.0.to_openssh().unwrap_or_default()
     }

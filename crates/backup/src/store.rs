@@ -61,7 +61,6 @@ impl Store {
     }
 
     /// Whether a cluster can have this name, which becomes one visible directory.
-    #[doc(hidden)] // internal
     pub fn accepts_name(cluster: &str) -> bool {
         !(cluster.is_empty() || cluster.starts_with('.') || cluster.contains('/'))
     }
@@ -159,7 +158,6 @@ impl Store {
     }
 
     /// Writes, reads and deletes a small object.
-    #[doc(hidden)] // internal
     pub async fn try_out(&self) -> Result<(), BackupError> {
         let path = Path::from("write-test");
         let tried = async {
@@ -172,7 +170,6 @@ impl Store {
 
     /// Opens a store to write to. An S3 bucket with Object Lock takes objects only with checksums, which some other
     /// S3 servers refuse; so they are sent only where a write without one is refused for that reason.
-    #[doc(hidden)] // internal
     pub async fn for_writing(place: &str, cluster: &str) -> Result<Self, BackupError> {
         let (mut access, store) = (Access::default(), Self::open(place, cluster)?);
         let needs_checksums =

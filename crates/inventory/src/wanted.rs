@@ -43,37 +43,6 @@ const RESTORE_FROM: &str = "rr_restore_from";
 /// The variable that names the cluster's new API endpoint.
 const ENDPOINT: &str = "rr_endpoint";
 
-/// The inventory variables that this module reads. [`rrecover_model::paths`] lists those for paths.
-#[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
-pub const VARIABLES: [&str; 26] = [
-    "access_ip",
-    "access_ip6",
-    "enable_dual_stack_networks",
-    "etcd_access_address",
-    "etcd_client_url",
-    "etcd_deployment_type",
-    "etcd_events_cluster_enabled",
-    INITIAL_CLUSTER[0],
-    INITIAL_CLUSTER[1],
-    "etcd_member_name",
-    "etcd_peer_url",
-    WITHOUT_DIGEST,
-    "ip",
-    "ip6",
-    "ipv4_stack",
-    "ipv6_stack",
-    "kube_apiserver_address",
-    "kube_apiserver_port",
-    "kube_override_hostname",
-    "node",
-    "node_bootstrap",
-    "renew_before",
-    "reset_nodes",
-    "rr_bump_revision",
-    "rr_fence_confirmed",
-    "trust_declared",
-];
-
 /// A function that renders a variable, given a host name and a variable name. It returns `None` if undefined.
 pub type Lookup<'a> = dyn Fn(&str, &str) -> Result<Option<Value>, Problem> + 'a;
 
@@ -186,7 +155,8 @@ pub fn wanted(
             confirmed_repairs: names(option(REPAIR)?.as_ref()),
             ..Consent::default()
         },
-        ..WantedCluster::declared_as(distribution::distribution(inventory))
+        distribution: distribution::distribution(inventory),
+        ..WantedCluster::default()
     })
 }
 
@@ -277,12 +247,6 @@ pub fn unsupported(
         ));
     }
     Ok(problems)
-}
-
-/// Returns the first error that [`unsupported`] finds.
-#[deprecated(note = "`unsupported` returns everything that cannot be changed")]
-pub fn check_deployment(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<(), Problem> {
-    unsupported(inventory, "", lookup)?.into_iter().next().map_or(Ok(()), Err)
 }
 
 /// Returns all etcd and Kubernetes hosts, including those marked broken, and the load balancers.

@@ -89,7 +89,6 @@ pub struct Choices {
 impl Spec {
     /// Applies choices, with what follows from them. An external etcd whose size is not set yet gets three dedicated
     /// hosts, or a member on every control plane.
-    #[doc(hidden)] // internal
     #[must_use]
     pub fn with_choices(mut self, choices: Choices) -> Self {
         self.choices = choices;

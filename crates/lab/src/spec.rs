@@ -178,7 +178,6 @@ pub struct Spec {
     #[serde(default)]
     pub packaged: bool,
     /// How a packaged lab is built; set by [`Spec::with_choices`].
-    #[doc(hidden)] // internal
     #[serde(default)]
     pub choices: Choices,
     /// Whether a packaged lab also offers the packages and images of the next minor release.

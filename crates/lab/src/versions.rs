@@ -7,7 +7,6 @@ use serde::{Deserialize, Serialize};
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum,
 )]
-#[non_exhaustive]
 pub enum KubernetesRelease {
     /// Built from Debian's source package
     #[value(name = "1.20")]
@@ -45,7 +44,6 @@ pub enum KubernetesRelease {
 
 /// A release of containerd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
-#[non_exhaustive]
 pub enum ContainerdRelease {
     /// From Debian 12
     #[value(name = "1.6")]

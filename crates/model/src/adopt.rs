@@ -10,7 +10,6 @@ use std::net::IpAddr;
 impl ClusterStatus {
     /// Gives each host that is not a node yet the directories and the port of a control plane.
     #[must_use]
-    #[doc(hidden)] // internal
     pub fn with_inherited_layouts(mut self) -> Self {
         let mut layouts =
             self.hosts.iter().filter_map(|(name, host)| Some((name, &host.kube()?.layout)));
@@ -28,7 +27,6 @@ impl WantedCluster {
     /// Takes each API server's port from its host or a peer. A node gets the address that the cluster uses in place of
     /// that of SSH, unless `has_address` says that the inventory sets it. A server that is configured to have no member
     /// is no longer an etcd host. Returns whether anything has changed.
-    #[doc(hidden)] // internal
     pub fn adopt_layouts(
         &mut self,
         status: &ClusterStatus,

@@ -53,16 +53,6 @@ pub fn backup_source(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBa
     best.map(|(_, member)| *member).ok_or(NoBackupSource::Silent)
 }
 
-/// The name that [`backup_source`] had in version 0.1.
-#[deprecated(note = "it is `backup_source`")]
-pub fn spare(status: &ClusterStatus) -> Result<(&str, &MemberView), NoBackupSource> {
-    backup_source(status)
-}
-
-/// The name that [`NoBackupSource`] had in version 0.1.
-#[deprecated(note = "it is `NoBackupSource`")]
-pub type NoSpare = NoBackupSource;
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -20,9 +20,7 @@ mod wanted;
 pub use consent::Consent;
 pub use etcd::*;
 pub use progress::{Baseline, RunProgress};
-#[doc(hidden)]
 pub use repair::HostRepair;
-#[doc(hidden)] // internal
 pub use repair::{REPAIR, Regeneration, RepairAction, Source};
 pub use restore::*;
 pub use severity::Severity;
@@ -172,7 +170,6 @@ pub struct Diagnosis {
 
 impl Diagnosis {
     /// Whether the cluster has an etcd. If not, `sentence` names its datastore.
-    #[doc(hidden)] // internal
     pub fn has_etcd(&self) -> bool {
         self.quorum.present || self.verdict != Verdict::Ok
     }
@@ -245,9 +242,9 @@ pub struct Decision {
     pub diagnosis: Diagnosis,
     /// The kind of operation to perform.
     pub action: Action,
-    /// The name of the cluster's distribution, which playbooks read as `cluster.distribution`.
+    /// The cluster's distribution, which playbooks read as `cluster.distribution`.
     #[serde(default)]
-    pub distribution: String,
+    pub distribution: Distribution,
     /// The changes to etcd, which playbooks read as `cluster.etcd`.
     pub etcd: EtcdDecision,
     /// The changes to Kubernetes, which playbooks read as `cluster.kube`; `None` if there are none.
@@ -257,7 +254,6 @@ pub struct Decision {
     #[serde(default)]
     pub rebuild: Vec<Rebuilt>,
     /// The repairs of hosts, which playbooks read as `cluster.repairs`. A round that has any does nothing else.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repairs: Vec<HostRepair>,
     /// The layout of each etcd host and control plane that was probed, which playbooks read as `cluster.layout`.
@@ -285,11 +281,6 @@ pub struct Decision {
 }
 
 impl Decision {
-    #[doc(hidden)] // internal
-    pub fn distribution(&self) -> Distribution {
-        Distribution::named(&self.distribution).unwrap_or_default()
-    }
-
     /// Returns whether all members are restored together.
     pub fn is_at_once(&self) -> bool {
         self.etcd.restore.as_ref().is_some_and(|restore| restore.at_once)

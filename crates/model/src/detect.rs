@@ -4,23 +4,12 @@ use crate::decision::WantedCluster;
 use crate::distribution::{Conventions, Distribution};
 use crate::status::{ClusterStatus, EtcdHost};
 
-impl WantedCluster {
-    /// Returns a cluster without hosts, whose inventory is that of a distribution.
-    #[doc(hidden)] // internal
-    pub fn declared_as(distribution: Option<Distribution>) -> Self {
-        let name = distribution.map(|one| one.name().to_owned());
-        let openshift3 = distribution == Some(Distribution::Okd3);
-        Self { distribution: name, openshift3, ..Self::default() }
-    }
-}
-
 impl Distribution {
     /// The distribution of a cluster: the one that the inventory is for, else the one that its hosts show.
     pub fn detect(wanted: &WantedCluster, status: &ClusterStatus) -> Self {
         let hosts = || status.hosts.values().filter_map(|host| host.etcd.as_ref());
-        let declared = wanted.distribution.as_deref().and_then(Self::named);
-        declared
-            .or(wanted.openshift3.then_some(Self::Okd3))
+        wanted
+            .distribution
             .or_else(|| hosts().filter_map(Self::recognized).min_by_key(|one| *one as u8))
             .or_else(|| hosts().find_map(Self::by_deployment))
             .unwrap_or_default()
@@ -28,7 +17,7 @@ impl Distribution {
 
     /// The distribution whose mark the probe found on a host, where the inventory does not say how etcd runs.
     pub fn recognized(host: &EtcdHost) -> Option<Self> {
-        Self::named(host.profile.as_deref()?)
+        Self::named(host.distribution.as_deref()?)
     }
 
     /// The distribution of an inventory that has `etcd_deployment_type` but no distribution's group. Of those that run

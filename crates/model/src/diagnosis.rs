@@ -56,10 +56,8 @@ fn next(view: &EtcdView<'_>, severity: Severity, ways: &[Remedy]) -> String {
 
 impl Diagnosis {
     /// The next step if every check has passed.
-    #[doc(hidden)] // internal
     pub const ALL_IS_WELL: &str = "nothing: all is well";
     /// The next step if no check has failed, but some could not be made.
-    #[doc(hidden)] // internal
     pub const PARTLY_CHECKED: &str = "nothing (some checks did not run)";
 }
 

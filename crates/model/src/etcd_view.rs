@@ -374,7 +374,6 @@ impl HostStatus {
 }
 
 impl EtcdHost {
-    #[doc(hidden)] // internal
     pub fn has_data(&self) -> bool {
         matches!(self.data.content, DataContent::Present { .. })
     }

@@ -20,13 +20,11 @@ pub use super::unit::Unit;
 pub use data::{
     DataContent, DataDir, Leftover, LeftoverKind, RestoreRecord, WORKING_DIRECTORIES, beside_data,
 };
-#[doc(hidden)]
 pub use history::StoredMoment;
 pub use history::{DataCopy, RunMark, RunState, UnsafeSetting};
 use indexmap::IndexMap;
 pub use member::{Alarm, Directory, MemberView, PeerAnswer, PeerList};
 pub use rrecover_base::etcd_data::{DataTime, EtcdConfig, Member, Progress, StoredMember};
-#[doc(hidden)] // internal
 pub use salvage::{Holes, Salvage, SalvageMarks, Salvaged};
 pub use sample::{DataSample, HashSample, RevisionSample};
 use serde::{Deserialize, Serialize};
@@ -45,15 +43,12 @@ pub struct ClusterStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
     /// The newest data in the backup store. It is looked up only if etcd has no quorum.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stored: Option<StoredMoment>,
     /// The path of the key file that decrypts it, if this machine has one.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_file: Option<String>,
     /// Why the backup store could not be read.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store_error: Option<String>,
     /// The peer URLs of the members outside the inventory that accept connections. They are tried only before a restore.
@@ -63,14 +58,12 @@ pub struct ClusterStatus {
 
 impl ClusterStatus {
     /// The UID of the namespace `kube-system`, if an API server has reported it.
-    #[doc(hidden)] // internal
     pub fn cluster_uid(&self) -> Option<String> {
         let mut kubes = self.hosts.values().filter_map(HostStatus::kube);
         kubes.find_map(|kube| kube.api.as_ref()?.as_ref().ok()?.cluster_uid.clone())
     }
 
     /// Whether `host` has a certificate that is not valid yet, or a clock that is far off. TLS calls both expired.
-    #[doc(hidden)] // internal
     pub fn is_early_or_off(&self, host: &HostStatus) -> bool {
         let offset = host.clock_offset_ms.unwrap_or(0) / 1000;
         let now = self.observed_at.parse().map_or(i64::MAX, jiff::Timestamp::as_second);
@@ -80,7 +73,6 @@ impl ClusterStatus {
     }
 
     /// The layouts of the etcd hosts and control planes that were probed, of new hosts, and on request of all nodes.
-    #[doc(hidden)] // internal
     pub fn layouts(&self, with_workers: bool) -> IndexMap<String, Layout> {
         let of = |(name, host): (&String, &HostStatus)| {
             let etcd = host.etcd.as_ref().and_then(|etcd| etcd.layout.as_deref()).cloned();
@@ -178,8 +170,8 @@ pub struct EtcdHost {
     #[serde(default)]
     pub deployment: Option<Deployment>,
     /// The detected distribution, unless it is Kubespray or kubeadm.
-    #[serde(default)]
-    pub profile: Option<String>,
+    #[serde(default, alias = "profile")]
+    pub distribution: Option<String>,
     /// The path of the static pod manifest; `None` if the kubelet does not run etcd.
     #[serde(default)]
     pub manifest: Option<String>,
@@ -194,27 +186,21 @@ pub struct EtcdHost {
     #[serde(default)]
     pub crash: Option<String>,
     /// Whether etcd or its tools fail on the pages of the database file. Such data cannot be started or restored.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub database_damaged: bool,
     /// What a copy of the datastore's files has shown; `None` unless they may be damaged, and no quorum has the data.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub salvage: Option<Box<Salvage>>,
     /// What an earlier salvage has left to do.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "SalvageMarks::is_empty")]
     pub salvage_marks: SalvageMarks,
     /// Whether etcd served clients on this host before its present data directory was created.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub served_other_data: bool,
     /// The evidence in etcd's log that its disk is slow.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub slow_disk: Option<String>,
     /// The facts that explain why etcd's systemd unit does not start or serve; empty for other deployments.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
     pub facts: Box<NodeFacts>,
     /// etcd's effective configuration on this host.
@@ -233,7 +219,6 @@ pub struct EtcdHost {
     #[serde(default)]
     pub peer_answers: IndexMap<String, PeerAnswer>,
     /// Whether the member's peer key is that of its peer certificate; `false` if either cannot be read.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub peer_key_matches: bool,
     /// The member list served on the peer port, if the host's member runs but does not answer clients.
@@ -260,7 +245,6 @@ pub struct EtcdHost {
     #[serde(default)]
     pub told_operator: bool,
     /// Whether a run's reset or join of a k3s, RKE2 or k0s server is in progress.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_starting_server: bool,
     /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
@@ -299,7 +283,7 @@ impl Default for EtcdHost {
     fn default() -> Self {
         Self {
             deployment: None,
-            profile: None,
+            distribution: None,
             manifest: None,
             unit: Unit::default(),
             enabled: false,
@@ -394,7 +378,6 @@ impl Tools {
     /// Adds the binaries in etcd's image, for a host whose runtime has that image. A step takes them out when it needs
     /// them. Until then only the tag tells their version, and one without a version adds nothing.
     #[must_use]
-    #[doc(hidden)] // internal
     pub fn with_those_of_image(self) -> Self {
         let Some(version) = self.image_version() else { return self };
         let text = || Some(version.to_string());

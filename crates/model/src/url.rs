@@ -30,7 +30,6 @@ pub fn host(url: &str) -> Option<String> {
 }
 
 /// Puts an IPv6 address in brackets, as in a URL.
-#[doc(hidden)] // internal
 pub fn bracketed(address: &str) -> String {
     if address.matches(':').count() > 1 && !address.starts_with('[') {
         format!("[{address}]")
@@ -58,7 +57,6 @@ fn parts(url: &str) -> (String, String, String) {
 }
 
 /// Returns the host part of a URL or of `host:port`, without IPv6 brackets.
-#[doc(hidden)] // internal
 pub fn host_of(url: &str) -> &str {
     let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
     let authority = rest.split('/').next().unwrap_or(rest);
@@ -70,7 +68,6 @@ pub fn host_of(url: &str) -> &str {
 }
 
 /// Whether a URL has a loopback address.
-#[doc(hidden)] // internal
 pub fn is_local(url: &str) -> bool {
     let at = host_of(url);
     at == "localhost" || at.starts_with("127.") || at == "::1"
@@ -83,7 +80,6 @@ pub fn local_last(mut urls: Vec<String>) -> Vec<String> {
 }
 
 /// Returns the HTTPS URL of a port at an address.
-#[doc(hidden)] // internal
 pub fn url_at(address: &str, port: u16) -> String {
     format!("https://{}:{port}", bracketed(address))
 }

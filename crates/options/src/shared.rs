@@ -69,7 +69,6 @@ pub struct TargetOptions {
 
 impl TargetOptions {
     /// The connection variables that `--ssh-common-args` and `--ssh-extra-args` stand for.
-    #[doc(hidden)] // internal
     pub fn ssh_args(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
         let given =
             [("common", &self.ssh_common_args), ("extra", &self.ssh_extra_args)].into_iter();

@@ -28,7 +28,6 @@ struct Typed {
 static TYPED: OnceLock<Typed> = OnceLock::new();
 
 /// Keeps the command line of this process for the messages to come.
-#[doc(hidden)] // internal
 pub fn remember(grammar: Command, arguments: impl IntoIterator<Item = OsString>) {
     let words = arguments.into_iter().map(|word| word.to_string_lossy().into_owned());
     if let Some(line) = Line::read(&grammar, words.collect()) {
@@ -38,7 +37,6 @@ pub fn remember(grammar: Command, arguments: impl IntoIterator<Item = OsString>)
 }
 
 /// Keeps these variables out of the commands to come.
-#[doc(hidden)] // internal
 pub fn leave_out(variables: Vec<String>) {
     if let Some(typed) = TYPED.get() {
         // A process looks at its variables once.
@@ -47,13 +45,11 @@ pub fn leave_out(variables: Vec<String>) {
 }
 
 /// The inventories that a command line names, as they were typed.
-#[doc(hidden)] // internal
 pub fn inventories(grammar: &Command, arguments: &[String]) -> Vec<String> {
     values(grammar, arguments, "inventory")
 }
 
 /// The values that a command line gives to the argument with this ID, as they were typed.
-#[doc(hidden)] // internal
 pub fn values(grammar: &Command, arguments: &[String], id: &str) -> Vec<String> {
     let line = Line::read(grammar, arguments.to_vec()).unwrap_or_default();
     line.given.get(id).cloned().unwrap_or_default().concat()
@@ -61,7 +57,6 @@ pub fn values(grammar: &Command, arguments: &[String], id: &str) -> Vec<String> 
 
 /// The arguments of this process for the undo of `run`, with the inventory, variables and connection options of that
 /// run's own command line. Typed options win.
-#[doc(hidden)] // internal
 pub fn undoing(run: &str, earlier: &Invocation) -> Option<Vec<String>> {
     let Typed { grammar, line, .. } = TYPED.get()?;
     let old = Line::read(grammar, earlier.arguments.clone())?;
@@ -90,7 +85,6 @@ pub fn complete_value(value: &mut Value) {
 }
 
 /// A failure as it is shown: options in its hints are added to the command that failed.
-#[doc(hidden)] // internal
 pub fn failure(failure: &Failure) -> String {
     let text = failure.to_string();
     // After a usage error the command itself is wrong: it would be repeated with its mistake.
@@ -99,7 +93,6 @@ pub fn failure(failure: &Failure) -> String {
 }
 
 /// An event as it is shown.
-#[doc(hidden)] // internal
 pub fn event(mut event: Event) -> Event {
     match &mut event {
         Event::Notice { message } => *message = complete(message),

@@ -2,8 +2,8 @@
 //!
 //! ```text
 //! exec -> plan, modules, template, event, journal      plan -> inventory, playbook, template, modules
-//! modules -> template, yaml                            journal -> event, plan
-//! playbook, inventory, template -> yaml, vault         inventory, vault -> program
+//! modules -> template                                  journal -> event, plan
+//! playbook, inventory, template -> vault               inventory, vault -> program
 //! ```
 //!
 //! The caller supplies all extensions to Ansible: modules and built-in playbooks in a [`playbook::Catalog`], the
@@ -27,7 +27,3 @@ pub mod template;
 #[path = "../../testing/src/local.rs"]
 mod testing;
 pub mod vault;
-
-#[doc(inline)]
-pub use rrecover_base::yaml;
-use rrecover_ssh::{self as transport, error, redact, text};

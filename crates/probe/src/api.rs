@@ -3,11 +3,12 @@
 use super::past::MUTATORS;
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
+use rrecover_base::quote;
 use rrecover_formats::kube_object::versions;
 use rrecover_model::kube::facts::NodeFacts;
 use rrecover_model::kube::last_ran::{Mirror, Objects};
 use rrecover_model::kube::status::KubeHost;
-use rrecover_ssh::{Command, Connection, Input, RunAs, files, quote};
+use rrecover_ssh::{Command, Connection, Input, RunAs, files};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! Reads a copy of a host's etcd database on this machine. This works while etcd and the API are down.
 
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
-use rrecover_ssh::{Command, Connection, RunAs, Sink, files, quote};
+use rrecover_ssh::{Command, Connection, RunAs, Sink, files};
 use std::io::Write;
 use std::time::Duration;
 

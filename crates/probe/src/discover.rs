@@ -2,6 +2,7 @@
 
 use super::objects::{each, text};
 use super::{EtcdAccess, ProbeHost, ProbeLimits, host, kube, read_copy};
+use rrecover_base::quote;
 use rrecover_etcd_api::RangeRequest;
 use rrecover_formats::kube_object;
 use rrecover_model::discovered::{Balancer, Discovered, is_stacked};
@@ -13,7 +14,7 @@ use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::Deployment;
 use rrecover_model::status::{DataContent, EtcdHost, Member, Unit};
 use rrecover_model::url::{host_of, is_local};
-use rrecover_ssh::{Command, Connection, RunAs, quote};
+use rrecover_ssh::{Command, Connection, RunAs};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::time::timeout;

@@ -4,11 +4,12 @@ use super::sections::Sections;
 use super::{ProbeLimits, script};
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
+use rrecover_base::quote;
 use rrecover_model::kube::edge::{BrokenEdge, OPERATOR, Stage};
 use rrecover_model::kube::facts::{NodeFacts, PodManifest};
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::script::variables;
-use rrecover_ssh::{Connection, RunAs, quote};
+use rrecover_ssh::{Connection, RunAs};
 use zeroize::Zeroizing;
 
 /// Lower-case parts of the errors of Go and curl. Any other error, such as a slow answer, says nothing about the edge.

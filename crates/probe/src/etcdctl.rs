@@ -4,8 +4,9 @@ use super::credentials::Credentials;
 use super::error::AccessError;
 use super::sections::Sections;
 use crate::etcd_json::{self, EndpointHash};
+use rrecover_base::quote;
 use rrecover_model::status::MemberView;
-use rrecover_ssh::{Command, Connection, RunAs, TransportError, quote};
+use rrecover_ssh::{Command, Connection, RunAs, TransportError};
 use serde_json::Value;
 use std::time::Duration;
 

@@ -138,13 +138,13 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     let is_usable = matches!(data.content, DataContent::Present { .. })
         && !database_damaged
         && !log_signs.contains(&LogSign::DiskBroken);
-    let profile = sections.lines("deployment").get(1).filter(|name| !name.is_empty());
+    let distribution = sections.lines("deployment").get(1).filter(|name| !name.is_empty());
     let clock_offset_ms = clock_offset_ms(&sections, our_ms);
     let peer_credentials = credentials(&sections, "peer", clock_offset_ms);
     let etcd = EtcdHost {
         deployment: deployment(sections.lines("deployment")),
         manifest: sections.lines("manifest").first().map(ToString::to_string),
-        profile: profile.map(ToString::to_string),
+        distribution: distribution.map(ToString::to_string),
         unit,
         enabled,
         running_for: running_for(sections.lines("unit")),

@@ -148,7 +148,6 @@ impl Default for ProbeLimits {
 
 impl ProbeLimits {
     /// Returns limits with longer timeouts. Playbook steps use them, because a step can wait for a busy host.
-    #[doc(hidden)] // internal
     pub fn patient() -> Self {
         let usual = Self::default();
         Self { busy_host: usual.total, ..usual }

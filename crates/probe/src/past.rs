@@ -3,11 +3,12 @@
 use super::read_copy;
 use super::stored::{progress_of, time_of};
 use indexmap::{IndexMap, IndexSet};
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, kube_pod};
 use rrecover_model::kube::last_ran::{DataDirectory, Mirror, Objects};
 use rrecover_model::status::WORKING_DIRECTORIES;
-use rrecover_ssh::{Command, Connection, RunAs, quote};
+use rrecover_ssh::{Command, Connection, RunAs};
 use std::time::Duration;
 
 /// The timeout for searching a host, and reading the revisions of what is found.

@@ -11,9 +11,10 @@
 use super::credentials::Credentials;
 use super::peer_port::{self, PeerError};
 use super::sections::Sections;
+use rrecover_base::quote;
 use rrecover_model::kube::certificates::day;
 use rrecover_model::status::PeerAnswer;
-use rrecover_ssh::{Command, Connection, RunAs, TransportError, quote};
+use rrecover_ssh::{Command, Connection, RunAs, TransportError};
 use std::time::Duration;
 use tokio_rustls::rustls::pki_types::UnixTime;
 use tokio_rustls::rustls::{AlertDescription as Alert, CertificateError, Error as TlsError};

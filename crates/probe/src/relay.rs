@@ -1,8 +1,9 @@
 //! Uses a command on a host as a stream, and so reaches a port where sshd forbids forwarding.
 
 use bytes::Bytes;
+use rrecover_base::quote;
 use rrecover_ssh::files::words;
-use rrecover_ssh::{BoxStream, Command, Connection, Input, Output, Sink, TransportError, quote};
+use rrecover_ssh::{BoxStream, Command, Connection, Input, Output, Sink, TransportError};
 use std::io;
 use std::os::fd::AsRawFd as _;
 use std::sync::Arc;

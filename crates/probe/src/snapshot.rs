@@ -30,7 +30,6 @@ impl EtcdAccess {
     }
 
     /// Returns a client with permission to read every key from the member at `url`. A linearizable read verifies this.
-    #[doc(hidden)] // internal
     pub async fn client(&self, url: &str) -> Result<Client, AccessError> {
         let connect = async |access: &Self| {
             let client = access.connect(url).await?;

@@ -5,10 +5,11 @@
 )]
 
 use super::access::EtcdAccess;
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Bytes, Database};
 use rrecover_model::status::{DataContent, DataTime, EtcdHost, Progress, StoredMember};
 use rrecover_model::version::Version;
-use rrecover_ssh::{Command, Connection, RunAs, quote};
+use rrecover_ssh::{Command, Connection, RunAs};
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::io;

@@ -3,7 +3,6 @@
 pub mod reference;
 
 use include_dir::{Dir, include_dir};
-use rrecover_model::distribution::MOVED_PARTS;
 use rrecover_playbook::modules::{Args, Module};
 use rrecover_playbook::playbook::{Catalog, Library, Signature};
 use rrecover_steps::modules;
@@ -30,9 +29,7 @@ pub fn plain_name(name: &str) -> String {
 
 /// The text of a built-in playbook; the name may carry `.yml` and underscores.
 pub fn built_in_text(name: &str) -> Option<&'static str> {
-    let plain = plain_name(name);
-    let moved = MOVED_PARTS.iter().find(|(old, _)| *old == plain);
-    LIBRARY.text(moved.map_or(name, |(_, new)| new))
+    LIBRARY.text(name)
 }
 
 /// The texts of all built-in files, those that playbooks import included.
@@ -103,14 +100,6 @@ mod tests {
         let problem = load("pnig", &Modules).unwrap_err().to_string();
         assert!(problem.contains("there is no built-in playbook or file `pnig`"), "{problem}");
         assert!(problem.contains("did you mean `ping`"), "{problem}");
-    }
-
-    #[test]
-    fn moved_parts_are_found_under_their_released_names() {
-        for (old, new) in MOVED_PARTS {
-            assert!(built_in_text(new).is_some(), "{new}");
-            assert_eq!(built_in_text(&format!("{old}.yml")), built_in_text(new));
-        }
     }
 
     #[test]

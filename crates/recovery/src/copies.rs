@@ -18,7 +18,6 @@ const STORE_DEADLINE: Duration = Duration::from_secs(10);
 
 impl Session {
     /// Sets the backup configuration, which also names the cluster.
-    #[doc(hidden)] // internal
     pub fn use_backups(&mut self, settings: Settings) {
         // `--store` alone does not name the cluster, but a key file in a usual place does.
         let lacks_name = settings.get(STORE).is_some() && settings.get(CLUSTER).is_none();
@@ -29,14 +28,12 @@ impl Session {
     }
 
     /// Whether a key file was given, on a machine that cannot take this cluster's backups.
-    #[doc(hidden)] // internal
     pub fn lacks_signing_key(&self) -> bool {
         let exists = |name| self.backups.get(name).is_some_and(|path| Path::new(&path).exists());
         self.backups.get(STORE).is_some() && exists(KEY_FILE) && !exists(SIGN_WITH)
     }
 
     /// The state of the backup store, or why it cannot be read; `None` if none is configured. It is read once.
-    #[doc(hidden)] // internal
     pub async fn survey(&self) -> Option<&Result<Survey, String>> {
         self.survey.get_or_init(|| survey(&self.backups)).await.as_ref()
     }

@@ -6,6 +6,7 @@ use super::run::Run;
 use indexmap::{IndexMap, IndexSet};
 use rrecover_backup::{Temporary, files_in, manifest_of};
 use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, sqlite};
 use rrecover_model::decision::{Action, Decision, REPAIR, RepairAction, SnapshotFile};
@@ -14,7 +15,7 @@ use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::script::{PREAMBLE, variables};
 use rrecover_model::status::ClusterStatus;
 use rrecover_probe::server_layout;
-use rrecover_ssh::{Output, Pool, quote};
+use rrecover_ssh::{Output, Pool};
 use std::path::Path;
 
 /// The names with which the operator overrides each check.

@@ -29,7 +29,6 @@ pub(crate) struct Past {
 impl Session {
     /// Collects the evidence that repairs need. Copies no database of more than `most_bytes`. Returns the hosts that
     /// have to be probed again, each with the directory that its etcd last ran on.
-    #[doc(hidden)] // internal
     pub async fn add_evidence(
         &self,
         pool: &Pool,

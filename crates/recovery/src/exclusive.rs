@@ -8,13 +8,11 @@ use std::sync::Arc;
 
 impl Run {
     /// Fails if another run holds the lock, so that the operator is not asked in vain.
-    #[doc(hidden)] // internal
     pub async fn must_be_unlocked(&self, pool: &Arc<Pool>) -> Result<(), Failure> {
         self.not_locked(pool, &self.session.control_plane()).await
     }
 
     /// Does `work` under the cluster's lock. The journal gets the lines of its `plan`, and its summary or failure.
-    #[doc(hidden)] // internal
     pub async fn exclusively(
         &self,
         pool: &Arc<Pool>,

@@ -57,7 +57,6 @@ impl Session {
     }
 
     /// Returns the names of the unused `-e` variables.
-    #[doc(hidden)] // internal
     pub fn unread_variables(&self) -> Vec<String> {
         unread(self, &[], &[]).into_iter().map(|variable| variable.name).collect()
     }

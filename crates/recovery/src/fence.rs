@@ -2,8 +2,9 @@
 //! another run takes over. When the first run continues, it must not execute any more commands.
 
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_playbook::exec::lock::{Lock, PATH};
-use rrecover_ssh::{BoxStream, Command, Connection, Output, TransportError, quote};
+use rrecover_ssh::{BoxStream, Command, Connection, Output, TransportError};
 use serde_json::json;
 use std::sync::Arc;
 

@@ -34,7 +34,7 @@ fn decide_and_check(
 ) -> Result<Guarded, Box<Refusal>> {
     let mut plan =
         Guarded { decision: decide(wanted, status)?, losses: Vec::new(), may_follow: Vec::new() };
-    let distribution = plan.decision.distribution();
+    let distribution = plan.decision.distribution;
     if let Some(caveat) = distribution.caveat(plan.decision.etcd.etcd_pods(), &wanted.goal) {
         // Inserted first, because the last warnings are dropped if they do not fit on the screen.
         plan.decision.warnings.insert(0, caveat.to_owned());

@@ -3,12 +3,13 @@
 
 use super::session::Session;
 use rrecover_backup::Temporary;
+use rrecover_base::quote;
 use rrecover_formats::{sqlite, wal};
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::kube::server::Datastore;
 use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, LogSign, Unit};
 use rrecover_probe::{blames_data, download, read_copy};
-use rrecover_ssh::{Command, Connection, Pool, RunAs, quote};
+use rrecover_ssh::{Command, Connection, Pool, RunAs};
 use std::path::Path;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;

@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The environment variable in which `rrecover resume` names the run that it resumes.
-#[doc(hidden)] // internal
 pub const RESUMES: &str = "RRECOVER_RESUMES";
 
 /// Returns the directory that holds the current user's run journals.

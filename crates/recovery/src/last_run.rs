@@ -3,10 +3,11 @@
 use super::journal::directory;
 use futures_util::future::join_all;
 use rrecover_base::error::Kind;
+use rrecover_base::quote;
 use rrecover_model::status::{ClusterStatus, RunMark, RunState};
 use rrecover_playbook::exec::lock::Lock;
 use rrecover_playbook::journal::Run;
-use rrecover_ssh::{Command, Pool, RunAs, quote};
+use rrecover_ssh::{Command, Pool, RunAs};
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;

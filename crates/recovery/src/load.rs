@@ -20,7 +20,6 @@ impl Run {
     }
 
     /// The same for a caller that has asked for the vault passwords already.
-    #[doc(hidden)] // internal
     pub fn load_with(
         opening: Opening,
         target: &TargetOptions,

@@ -220,7 +220,6 @@ impl Session {
     }
 
     /// Corrects the ports and addresses in `wanted` by the hosts' layouts. Returns whether any has changed.
-    #[doc(hidden)] // internal
     pub fn adopt_layouts(&self, wanted: &mut WantedCluster, status: &ClusterStatus) -> bool {
         let names = [
             "ip",
@@ -325,7 +324,6 @@ impl Session {
     }
 
     /// Builds the probe targets: the etcd hosts first, then the other Kubernetes hosts and the load balancers.
-    #[doc(hidden)] // internal
     pub fn probe_hosts(&self, wanted: &WantedCluster) -> Result<Vec<ProbeHost>, Problem> {
         let peers: Vec<String> = wanted
             .hosts
@@ -359,7 +357,6 @@ impl Session {
         names.into_iter().map(probe_host).collect()
     }
 
-    #[doc(hidden)] // internal
     pub fn paths(&self, host: &str) -> Result<EtcdPaths, Problem> {
         let found = self.rendered(host, &EtcdPaths::VARIABLES)?;
         EtcdPaths::from_variables(|name| found.get(name).cloned(), &self.kube_paths(host)?)
@@ -367,7 +364,6 @@ impl Session {
     }
 
     /// Returns the hosts that may have etcd's binaries, with their paths: the group `etcd`, then the control planes.
-    #[doc(hidden)] // internal
     pub fn etcd_hosts(&self) -> Result<Vec<(String, EtcdPaths)>, Problem> {
         use rrecover_model::groups::{CONTROL_PLANE, ETCD};
         let groups = [ETCD].into_iter().chain(CONTROL_PLANE);
@@ -376,7 +372,6 @@ impl Session {
         names.into_iter().map(|name| self.paths(&name).map(|paths| (name, paths))).collect()
     }
 
-    #[doc(hidden)] // internal
     pub fn kube_paths(&self, host: &str) -> Result<KubePaths, Problem> {
         let found = self.rendered(host, &KubePaths::VARIABLES)?;
         KubePaths::from_variables(|name| found.get(name).cloned())

@@ -54,7 +54,6 @@ impl Opening {
     }
 
     /// A variable of `-e`, in any of its forms: `NAME=VALUE`, JSON or a file.
-    #[doc(hidden)] // internal
     pub fn extra(&self, name: &str) -> Option<&Variable> {
         self.extra.get(name)
     }
@@ -74,7 +73,6 @@ impl Opening {
 }
 
 /// Says why an inventory may have no hosts, or lack variables.
-#[doc(hidden)] // internal
 pub fn explain_gaps(inventory: &Inventory) {
     for skipped in inventory.skipped() {
         tracing::warn!("warning: the inventory has no hosts; {skipped}");

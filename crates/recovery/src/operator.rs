@@ -50,7 +50,6 @@ pub trait Operator: EventSink {
     fn last_line(&self, _text: &str) {}
 
     /// Sends a notice that matters only for an audit.
-    #[doc(hidden)]
     fn detail(&self, message: String) {
         self.send(rrecover_playbook::event::Event::Notice { message });
     }

@@ -37,7 +37,6 @@ pub struct RunOptions {
 
 /// One run of playbooks.
 pub struct Run {
-    #[doc(hidden)] // internal
     pub session: Session,
     pub(super) playbooks: Vec<Playbook>,
     /// The goal that the playbooks name with `decide: NAME`; `None` if they use no decision.
@@ -50,7 +49,6 @@ pub struct Run {
     /// Whether this run continues an unfinished one.
     pub(super) resumes: bool,
     /// The shared state (`--state`) through which other machines see this run.
-    #[doc(hidden)] // internal
     pub state: Option<SharedState>,
     /// Whether tasks may be running on the hosts. If true, Ctrl-C stops the run gracefully instead of at once.
     pub(super) begun: Arc<AtomicBool>,
@@ -61,7 +59,6 @@ pub struct Run {
     /// Whether the operator has asked to undo a repair or a salvage, after which things are meant to be worse.
     pub(super) brings_fault_back: bool,
     /// Deletes the decrypted backup if the process dies. Once the run has begun, `resume` needs those files.
-    #[doc(hidden)] // internal
     pub decrypted: Option<Arc<Remover>>,
 }
 
@@ -95,7 +92,6 @@ impl Run {
     }
 
     /// Creates a run that only has the lock and a journal. `selection` names it.
-    #[doc(hidden)] // internal
     pub fn without_playbooks(
         session: Session,
         selection: Selection,
@@ -174,7 +170,7 @@ pub(super) fn cluster(decision: &Decision, session: &Session) -> Value {
         (host, json!(found.or_declared(&declared)))
     };
     json!({
-        "distribution": decision.distribution().name(),
+        "distribution": decision.distribution.name(),
         "etcd": decision.etcd,
         "kube": decision.kube.clone().unwrap_or_default(),
         "rebuild": decision.rebuild,

@@ -127,19 +127,6 @@ impl Screen {
         ExitCode::from(failure.kind.exit_code())
     }
 
-    /// Asks for a yes; `None` when nobody can be asked.
-    #[deprecated(note = "use `recovery::Operator::ask_yes`, which also handles Ctrl-C")]
-    pub fn ask_yes(&self, questions: &[String]) -> Option<bool> {
-        let question = format!("{}\nType `yes` to continue:", questions.join("\n"));
-        self.ask_text(&question, false).map(|line| Answer::of(&line) == Answer::Yes)
-    }
-
-    /// Asks for a line; `None` when nobody can be asked.
-    #[deprecated(note = "use `recovery::Operator::ask_text`")]
-    pub fn ask_line(&self, prompt: &str) -> Option<String> {
-        self.ask_text(prompt, false)
-    }
-
     fn terminal(&self) -> MutexGuard<'_, Terminal> {
         locked(&self.terminal)
     }

@@ -54,17 +54,14 @@ pub struct Session {
     /// The archive of the SQLite database that an undo restores in place of a backup's.
     pub(crate) kept_database: Option<String>,
     /// Whether each host's commands share one root shell.
-    #[doc(hidden)] // internal
     pub becomes_once: bool,
     /// The cluster's name in questions; empty if the inventory is a list of hosts.
     pub(crate) cluster: String,
     /// The backup configuration.
-    #[doc(hidden)] // internal
     pub backups: Settings,
     /// The state of its store, once that has been read.
     pub(crate) survey: AssertUnwindSafe<OnceCell<Option<Result<Survey, String>>>>,
     /// The backup that repairs may use, if `--identity` was given.
-    #[doc(hidden)] // internal
     pub repair_source: AssertUnwindSafe<Option<Arc<RepairSource>>>,
     /// What the cluster's objects have shown about the past of broken hosts.
     pub(crate) past: Mutex<super::evidence::Past>,
@@ -96,7 +93,6 @@ impl Session {
     ///
     /// # Errors
     /// `-i` named a parent directory of the inventory, so the inventory's variables were not loaded.
-    #[doc(hidden)] // internal
     pub fn for_its_cluster(&mut self) -> Result<(), Problem> {
         self.for_recovery();
         self.inventory.without_its_variables().map_or(Ok(()), Err)?;
@@ -112,7 +108,6 @@ impl Session {
     }
 
     /// Starts a question with the cluster's name, so that nobody answers it for the wrong cluster.
-    #[doc(hidden)] // internal
     pub fn about_cluster(&self, question: &str) -> String {
         let name =
             if self.cluster.is_empty() { self.sources.join(" ") } else { self.cluster.clone() };
@@ -129,7 +124,6 @@ impl Session {
     }
 
     /// Records the problem and continues if the command is read-only. Otherwise returns the problem as an error.
-    #[doc(hidden)] // internal
     pub fn go_on_without(&self, problem: Problem) -> Result<(), Problem> {
         let Some(not_read) = &self.not_read else { return Err(problem) };
         not_read.lock().unwrap_or_else(PoisonError::into_inner).add(&problem);

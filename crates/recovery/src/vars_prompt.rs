@@ -21,7 +21,6 @@ impl Run {
     }
 
     /// Uses every prompt's default without asking. Commands that run no tasks call this.
-    #[doc(hidden)] // internal
     pub fn ask_nothing(&mut self) {
         for playbook in &mut self.playbooks {
             // Cannot fail, because no prompt is shown.

@@ -103,7 +103,7 @@ pub fn in_short(decision: &Decision) -> String {
         parts.extend(kube.reset.iter().map(|host| format!("reset {host}")));
         parts.extend(
             kube.stop.iter().map(|host| {
-                format!("stop {} on {host}", decision.distribution().conventions().title)
+                format!("stop {} on {host}", decision.distribution.conventions().title)
             }),
         );
         parts.extend(kube.joining.iter().map(|one| format!("join node {}", one.node)));
@@ -258,7 +258,7 @@ fn source(decision: &Decision, restore: &Restore) -> String {
 
 /// What will be done, in its order.
 fn steps(decision: &Decision) -> Vec<String> {
-    let (etcd, distribution) = (&decision.etcd, decision.distribution());
+    let (etcd, distribution) = (&decision.etcd, decision.distribution);
     let mut steps = Vec::new();
     let leaving = decision.kube.iter().flat_map(|kube| &kube.remove);
     steps.extend(leaving.filter(|node| node.registered).map(|node| {

@@ -47,7 +47,6 @@ impl Human {
     }
 
     /// One that leaves out skipped tasks, and plays that have no others.
-    #[doc(hidden)] // internal
     pub fn without_skipped(terminal: Terminal) -> Self {
         Self { held: Some(Headings::default()), ..Self::new(terminal, 0) }
     }

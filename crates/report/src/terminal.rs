@@ -75,7 +75,6 @@ impl Terminal {
     }
 
     /// How wide stderr is; `None` if it is not a terminal.
-    #[doc(hidden)] // internal
     pub fn columns(&self) -> Option<usize> {
         self.spinner.as_ref().map(|_| columns().unwrap_or(80))
     }

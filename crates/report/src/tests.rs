@@ -239,7 +239,7 @@ pub(crate) fn example_decision() -> Decision {
     };
     Decision {
         repairs: Vec::new(),
-        distribution: String::new(),
+        distribution: rrecover_model::distribution::Distribution::default(),
         diagnosis: example_diagnosis(),
         action: Action::Repair,
         etcd,

@@ -19,7 +19,6 @@ const FAST: Duration = Duration::from_millis(150);
 static IS_SLOW: Mutex<BTreeMap<String, Arc<OnceCell<Option<bool>>>>> = Mutex::new(BTreeMap::new());
 
 /// Whether both hosts have `gzip`, and the connection to either of them is slow.
-#[doc(hidden)] // internal
 pub async fn compression_pays(from: &dyn Connection, to: &dyn Connection) -> bool {
     // One after the other, because they may share a bastion.
     let Some(slow_source) = is_slow(from).await else { return false };

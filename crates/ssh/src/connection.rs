@@ -1,9 +1,9 @@
 //! Defines the connection interface, so that callers run commands on a host without knowing how it is reached.
 
 use super::TransportError;
-use crate::redact::Secret;
 use async_trait::async_trait;
 use bytes::Bytes;
+use rrecover_base::redact::Secret;
 use std::fmt::Debug;
 use std::path::PathBuf;
 use std::time::Duration;

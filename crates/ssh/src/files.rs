@@ -5,9 +5,10 @@
 //! that is a symbolic link is replaced, not followed. Extended attributes are not copied; under SELinux the file gets
 //! the label that the policy has for its path.
 
+use super::compression_pays;
 use super::{Command, Connection, Input, Output, RunAs, Sink, TransportError};
-use super::{compression_pays, quote};
 use bytes::Bytes;
+use rrecover_base::quote;
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
 use std::io::Read as _;

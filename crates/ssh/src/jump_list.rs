@@ -1,6 +1,6 @@
 //! Parses lists of bastions in the format of `-J` and `ProxyJump`.
 
-use crate::error::Problem;
+use rrecover_base::error::Problem;
 
 /// One bastion as the operator names it; what is missing comes from `ssh_config`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -23,7 +23,6 @@ mod traffic;
 
 use std::{pin::Pin, process::ExitCode};
 
-#[doc(hidden)] // internal
 pub use compression::compression_pays;
 pub use connection::{
     BoxStream, Command, Connection, Duplex, Input, Output, RunAs, RunAsMethod, Sink,
@@ -32,14 +31,11 @@ pub use failure::TransportError;
 pub use jump_list::Jump;
 pub use local::LocalConnection;
 pub use pool::Pool;
-#[doc(inline)]
-pub use rrecover_base::{error, quote, redact, text};
 pub use settings::{Defaults, HostKeyPolicy, Target};
 pub use ssh::private_key;
 pub use traffic::bytes_transferred;
 
 /// Runs `work` on a new single-threaded runtime. Not generic, so that the scheduler is optimized like this crate.
-#[doc(hidden)] // internal
 pub fn block_on(work: Pin<&mut dyn Future<Output = ExitCode>>) -> std::io::Result<ExitCode> {
     Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
 }

@@ -4,7 +4,7 @@ use super::local::LocalConnection;
 use super::settings::{Endpoint, Route, Target};
 use super::ssh::{KeyRing, SshConnection, dial};
 use super::{Connection, RunAs, TransportError};
-use crate::redact::Secret;
+use rrecover_base::redact::Secret;
 use std::collections::HashMap;
 use std::path::Path;
 use std::pin::Pin;

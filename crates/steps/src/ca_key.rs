@@ -3,12 +3,13 @@
 use super::peer_copy::{PeerCopy, Seen, look, place};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::file_error;
 use rrecover_clients::signer::saved_file;
 use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::kube::last_ran::digest;
 use rrecover_model::layout::parent;
-use rrecover_ssh::{Input, files, quote};
+use rrecover_ssh::{Input, files};
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 

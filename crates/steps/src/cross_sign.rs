@@ -3,9 +3,10 @@
 use super::host_script::{HostScript, absolute};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::signer::{Certificate, PEM, Signer};
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 
 pub(super) struct CrossSign;
 

@@ -67,7 +67,6 @@ use rrecover_playbook::modules::{
     source,
 };
 
-#[doc(hidden)] // internal
 pub use etcd_health::note_probe;
 pub use etcd_snapshot::snapshot_of_aside;
 pub use restore_files::{kept_files_that_differ, saved_files_that_differ};

@@ -10,7 +10,7 @@ use crate::cut_off::Operator as _;
 use crate::rehearsal::{Ran, Rehearsal};
 use crate::variation;
 use crate::witnessed::Look;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 

@@ -3,7 +3,7 @@
 use super::scenario::{Blow, Disturbance, Scenario};
 use crate::cut_off::{Operator as _, count};
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Maps a seed to a cluster, its fault, and what else goes wrong during the recovery.
 
 use fastrand::Rng;
-use rrecover::lab::KubernetesRelease::V1_33;
-use rrecover::lab::{EtcdVersion, Kubernetes, Layout, Spec};
+use rrecover_lab::KubernetesRelease::V1_33;
+use rrecover_lab::{EtcdVersion, Kubernetes, Layout, Spec};
 
 /// A cluster with three members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

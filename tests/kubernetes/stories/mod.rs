@@ -9,9 +9,9 @@ use crate::{
     recovered, removed, renewed, repaired, sandbox, scaled, sites, stacked, tidied, undone,
     worst_day,
 };
-use rrecover::lab::KubernetesRelease::{V1_29, V1_31, V1_33, V1_36};
-use rrecover::lab::{DataDirectory, Kubernetes, Runtime, Spec};
+use rrecover_lab::KubernetesRelease::{V1_29, V1_31, V1_33, V1_36};
 use rrecover_lab::{Choices, Topology};
+use rrecover_lab::{DataDirectory, Kubernetes, Runtime, Spec};
 
 /// kubeadm's defaults, with the manual's inventory of names and addresses.
 fn plain(control_plane: usize, workers: usize) -> Spec {

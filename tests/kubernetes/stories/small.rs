@@ -6,7 +6,7 @@ use crate::{
     like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port,
     owners, renewed, salvaged, sandbox, scheduled, stacked, tidied, undone, unharmed,
 };
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 
 story!(slow kubeadm_gets_objects_back: kubeadm(1, 0) =>
     sandbox::the_cluster_gets_encryption_and_a_shop,

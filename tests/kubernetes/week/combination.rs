@@ -1,7 +1,7 @@
 //! Maps a seed to a cluster, and to the habits of its operator.
 
 use crate::stories::from_packages;
-use rrecover::lab::Spec;
+use rrecover_lab::Spec;
 use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Topology};
 
 /// Where etcd runs. A stacked one has a member on each of so many control planes.

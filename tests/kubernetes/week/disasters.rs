@@ -2,8 +2,8 @@
 
 use super::operator::Week;
 use crate::from_packages::eventually;
-use rrecover::lab::Fault;
 use rrecover_lab::Endpoint;
+use rrecover_lab::Fault;
 
 /// Freezes etcd, and zeroes all of its database but the two meta pages. The write-ahead log stays.
 const DAMAGE: &str = "set -e; kill -STOP $(pidof etcd); rm -rf /var/log/pods/*_etcd-*

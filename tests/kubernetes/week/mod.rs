@@ -15,8 +15,8 @@ use crate::story::Story;
 use crate::{grown, variation, versions};
 use combination::Combination;
 use operator::Week;
-use rrecover::lab::KubernetesRelease::{V1_29, V1_33, V1_36};
 use rrecover_lab::Endpoint;
+use rrecover_lab::KubernetesRelease::{V1_29, V1_33, V1_36};
 
 /// Runs steps of a story, each with a [`Week`].
 macro_rules! steps {

@@ -3,7 +3,7 @@
 use super::combination::{Combination, Inventory, Keys};
 use crate::from_packages::run;
 use crate::rehearsal::{Ran, Rehearsal};
-use rrecover::lab::{Fault, Groups};
+use rrecover_lab::{Fault, Groups};
 use std::ops::{Deref, DerefMut};
 
 /// A cluster during one step of the week.

@@ -1,7 +1,7 @@
 //! What `etcdctl` and `kubectl` show of a lab's cluster.
 
 use futures_util::future::join_all;
-use rrecover::lab::Lab;
+use rrecover_lab::Lab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 

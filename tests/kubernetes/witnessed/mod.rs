@@ -7,7 +7,7 @@ mod look;
 
 pub(crate) use look::Look;
 
-use rrecover::lab::Lab;
+use rrecover_lab::Lab;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 

@@ -11,7 +11,7 @@ use quorum::{
     a_resumed_reset_restarts_the_other_hosts, hosts_outside_the_limit_are_not_restarted,
     quorum_is_lost_and_recovered,
 };
-use rrecover::lab::{Layout, Spec};
+use rrecover_lab::{Layout, Spec};
 use total_loss::a_lost_server_comes_back_without_a_registry;
 use upkeep::certificates_are_renewed_and_a_server_leaves;
 

@@ -4,7 +4,7 @@ use super::{HEALTHY, KUBECTL, NO_PODS, drop_in, is_diagnosed, servers, until};
 use crate::cut_off::kill_at;
 use crate::killed::RECOVER;
 use crate::rehearsal::{ALL, Ran, Rehearsal};
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 use std::process::Command;
 
 /// What an offline installation puts on a host.

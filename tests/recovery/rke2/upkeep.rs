@@ -2,7 +2,7 @@
 
 use super::{KUBECTL, NO_PODS, servers, until};
 use crate::rehearsal::Rehearsal;
-use rrecover::lab::Fault;
+use rrecover_lab::Fault;
 
 const BOTH: [&str; 2] = ["node1", "node2"];
 

@@ -9,12 +9,13 @@ mod tests;
 
 use super::Host;
 use bytes::Bytes;
+use rrecover_base::quote;
 use rrecover_clients::IMAGES;
 use rrecover_clients::images::{Images, Obstacle, reason};
 use rrecover_model::kube::facts::PodManifest;
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::script::variables;
-use rrecover_ssh::{Command, quote};
+use rrecover_ssh::Command;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;

@@ -24,12 +24,13 @@ pub use restore::ObjectRestore;
 
 use super::{Host, Twin, TwinError};
 use read::{Take, answers};
+use rrecover_base::quote;
 use rrecover_clients::kubectl::CLIENT;
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::layout::KubeLayout;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::words;
-use rrecover_ssh::{Command, Input, Output, Sink, TransportError, quote};
+use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::mpsc::channel;

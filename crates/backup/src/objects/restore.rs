@@ -51,7 +51,6 @@ pub(super) struct Return {
 
 impl Object {
     /// `KIND NAME`, or `KIND NAMESPACE/NAME`.
-    #[doc(hidden)] // internal
     pub fn label(&self) -> String {
         let Self { kind, namespace, name } = self;
         if namespace.is_empty() {

@@ -13,6 +13,7 @@ pub use control_plane::{ControlPlane, Replayed, Source};
 
 use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
+use rrecover_base::quote;
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_model::distribution::kubespray::defaults;
 use rrecover_model::kube::paths::KubePaths;
@@ -22,7 +23,7 @@ use rrecover_model::script::{CA, IMAGE, PREAMBLE, variables};
 use rrecover_probe::relay::Piped;
 use rrecover_probe::server_layout;
 use rrecover_ssh::files::words;
-use rrecover_ssh::{Command, Input, Output, Sink, TransportError, quote};
+use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::unix::pipe::Sender;
@@ -121,7 +122,6 @@ impl Twin {
 
     /// Starts one with the binary of the server `unit` on `host`, from the `bytes` bytes of a SQLite database. `own` is
     /// the script for a salvage of the server's distribution.
-    #[doc(hidden)] // internal
     pub async fn open_server(
         host: Host,
         (unit, own): (&str, &str),

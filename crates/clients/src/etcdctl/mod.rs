@@ -6,6 +6,7 @@ mod view;
 pub use exit_watch::ExitWatch;
 pub use view::{View, has_peer, label};
 
+use rrecover_base::quote;
 use rrecover_model::layout::Layout;
 use rrecover_model::paths::{Deployment, EtcdPaths, env_file};
 use rrecover_model::status::Member;
@@ -13,7 +14,7 @@ use rrecover_playbook::modules::host_script::{HostScript, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::etcd_json::{self, JsonError, MemberList};
 use rrecover_probe::{self as probe};
-use rrecover_ssh::{Output, quote};
+use rrecover_ssh::Output;
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -17,12 +17,13 @@ pub use pod::{Pod, labels};
 use crate::etcdctl;
 use crate::kube_layout::kube_script;
 use jiff::Timestamp;
+use rrecover_base::quote;
 use rrecover_model::distribution::{Distribution, shell};
 use rrecover_playbook::modules::args::wrong;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::{REQUEST, server_layout};
-use rrecover_ssh::{Input, Output, quote};
+use rrecover_ssh::{Input, Output};
 use serde_json::Value;
 use std::time::Duration;
 

@@ -3,17 +3,14 @@
 //! etcd's own `snapshot status` misses flipped bytes, so the trailing digest is recomputed here. The content is read
 //! with a small bbolt reader that treats its input as untrusted.
 
-#[doc(hidden)] // internal
 pub mod bolt;
 mod look_alike;
 mod passing;
-#[doc(hidden)] // internal
 pub mod zipped;
 
 #[cfg(test)]
 mod tests;
 
-#[doc(hidden)] // internal
 pub use passing::Digests;
 pub use passing::PassingDigest;
 pub use rrecover_base::etcd_data::SnapshotFile;
@@ -173,7 +170,6 @@ pub fn inspect(path: &Path) -> Result<SnapshotFile, SnapshotError> {
 }
 
 /// Reads a file once, to its end, and computes its digests.
-#[doc(hidden)] // internal
 pub fn digests(mut file: &File) -> std::io::Result<Digests> {
     let (mut digest, mut buffer) = (PassingDigest::default(), vec![0; 256 * 1024]);
     loop {
@@ -185,13 +181,11 @@ pub fn digests(mut file: &File) -> std::io::Result<Digests> {
 }
 
 /// Whether a file of this size ends with a digest; a copied database does not.
-#[doc(hidden)] // internal
 pub fn has_digest(bytes: u64) -> bool {
     bytes % ALIGNMENT == DIGEST_BYTES
 }
 
 /// The revision of a snapshot, read from a few pages and without checking its digest; `None` if it cannot be read.
-#[doc(hidden)] // internal
 pub fn revision_of(path: &Path) -> Option<i64> {
     let file = File::open(path).ok()?;
     let mut database = bolt::Database::open(&file, file.metadata().ok()?.len()).ok()?;

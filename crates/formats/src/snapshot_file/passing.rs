@@ -26,7 +26,6 @@ impl PassingDigest {
     }
 
     /// Its digests, when all of it has passed.
-    #[doc(hidden)] // internal
     pub fn finish(self) -> Digests {
         Digests {
             computed: hex::encode(self.hasher.clone().finalize()),

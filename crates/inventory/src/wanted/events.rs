@@ -13,16 +13,6 @@ const PEER_PORT: u16 = 2382;
 /// The systemd unit of the events etcd. The data directory and the environment file are named after the unit.
 const UNIT: &str = "etcd-events";
 
-/// The variables that this file reads.
-#[deprecated(note = "it is no longer updated; the help of each playbook lists its variables")]
-pub const VARIABLES: [&str; 5] = [
-    "etcd_events_access_address",
-    "etcd_events_client_url",
-    "etcd_events_data_dir",
-    "etcd_events_peer_url",
-    "etcd_events_snapshot",
-];
-
 /// Returns the variable overrides that select the events etcd; `None` if the cluster has none.
 pub fn variables(inventory: &Inventory, lookup: &Lookup<'_>) -> Result<Option<Variables>, Problem> {
     let members = Members::of(inventory, lookup)?;

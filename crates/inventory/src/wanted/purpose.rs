@@ -3,7 +3,7 @@
 use super::{Lookup, names, renew_before, truth};
 use rrecover_base::error::Problem;
 use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::{Distribution, Topic};
+use rrecover_model::distribution::{Topic};
 use rrecover_model::goal::{self, Goal, Removal};
 use serde_json::Value;
 
@@ -79,8 +79,7 @@ fn removal(wanted: &WantedCluster, lookup: &Lookup<'_>) -> Result<Removal, Probl
     let is_left_out = |name: &&String| {
         !known.contains_key(*name) && wanted.others.iter().any(|it| it.host == **name)
     };
-    let distribution = wanted.distribution.as_deref().and_then(Distribution::named);
-    if let (Some(name), Some(distribution)) = (names.iter().find(is_left_out), distribution)
+    if let (Some(name), Some(distribution)) = (names.iter().find(is_left_out), wanted.distribution)
         && let Some(advice) =
             (distribution.strategy().advice)(Topic::Removed { hosts: name, only_etcd: false })
     {

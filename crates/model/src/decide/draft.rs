@@ -3,6 +3,7 @@
 use crate::decision::{
     Action, Decision, Diagnosis, EtcdDecision, HostRepair, JoiningMember, Rebuilt, Remedy,
 };
+use crate::distribution::Distribution;
 use crate::kube::decision::KubeDecision;
 use indexmap::IndexMap;
 
@@ -57,7 +58,7 @@ impl DecisionBuilder {
         Decision {
             diagnosis,
             action: self.action,
-            distribution: String::new(),
+            distribution: Distribution::default(),
             etcd: self.etcd,
             kube: self.kube,
             rebuild: self.rebuild,

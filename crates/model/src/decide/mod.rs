@@ -68,13 +68,10 @@ mod tests;
 
 pub(super) use ca_rotation::strangers;
 pub(super) use endpoints::has_stale_config;
-#[doc(hidden)] // internal
 pub use forecast::restore_after;
-#[doc(hidden)] // internal
 pub use held::CONTROLLERS;
 pub(super) use remedy::take_out;
 pub use restore_consent::RESTART_CONTROL_PLANE;
-#[doc(hidden)] // internal
 pub use unfinished::run_of_restore;
 pub use unlisted::unlisted_members;
 
@@ -129,8 +126,7 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
                     .warnings
                     .extend(layout.disagreements.iter().map(|it| format!("{host}: {it}")));
             }
-            let distribution = view.distribution.name().to_owned();
-            Ok(Decision { distribution, layout, ..draft.decision(diagnosis) })
+            Ok(Decision { distribution: view.distribution, layout, ..draft.decision(diagnosis) })
         }
         Err(refusal) => {
             let mut way_out: Vec<String> =
@@ -145,7 +141,6 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
 }
 
 /// Returns why a run with `--yes` would be refused, and the remediations; `None` if the run would proceed.
-#[doc(hidden)] // internal
 pub fn refused_unattended(
     wanted: &WantedCluster,
     status: &ClusterStatus,

@@ -44,15 +44,12 @@ pub struct EtcdDecision {
     /// The restore parameters, if the action is a restore.
     pub restore: Option<Restore>,
     /// The salvage of a damaged datastore, which is the source of the restore.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub salvage: Option<Box<SalvagePlan>>,
     /// Whether the controllers are stopped until the operator has confirmed the report of a salvage.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_held: bool,
     /// The hosts on which the controllers start again, because the operator has confirmed the report of a salvage.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub release: Vec<String>,
     /// The restore that OpenShift 4's own scripts perform. The etcd Operator then adds the other members.
@@ -118,14 +115,12 @@ impl EtcdDecision {
     }
 
     /// Whether the round only repeats the steps that follow the reset of a k3s or RKE2 server.
-    #[doc(hidden)] // internal
     pub fn completes_reset(&self) -> bool {
         self.embedded.as_ref().is_some_and(|servers| servers.completes_reset)
     }
 }
 
 /// The parameters of a salvage.
-#[doc(hidden)] // internal
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SalvagePlan {
     /// The host with the damaged files.
@@ -180,11 +175,9 @@ pub struct EmbeddedEtcd {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_etcd: Vec<String>,
     /// Hosts whose agents are restarted after the reset or the renewal.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agents: Vec<String>,
     /// Whether an interrupted run has reset the coordinator, and the steps that follow a reset are repeated.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub completes_reset: bool,
 }

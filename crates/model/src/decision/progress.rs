@@ -33,7 +33,6 @@ pub struct RunProgress {
 
 /// The Kubernetes components that were already failing when a run started.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Baseline {
     /// The start of the run, in seconds since the Unix epoch.
     pub at: i64,

@@ -11,23 +11,18 @@ pub const REPAIR: &str = "rr_repair";
 /// The smallest change to one host that may repair a broken link.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostRepair {
-    #[doc(hidden)] // internal
     pub host: String,
     /// The change, as an imperative phrase.
-    #[doc(hidden)] // internal
     pub what: String,
     /// What the change lacks or leaves to do; empty if nothing.
     pub(crate) caveat: String,
     /// If `--yes` does not cover the change, the names that the operator has to confirm, separated by commas.
     pub(crate) consent: Option<String>,
-    #[doc(hidden)] // internal
     pub fix: RepairAction,
     /// The systemd units to restart afterwards.
-    #[doc(hidden)] // internal
     pub units: Vec<String>,
     /// The static pod to restart afterwards.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)] // internal
     pub pod: Option<String>,
     /// How the result differs from what the host last ran, or may: the reasons for `consent`. Also names a restart that is left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -43,7 +38,6 @@ pub struct HostRepair {
     pub(crate) leaves: Option<(&'static str, Option<Vec<String>>)>,
     /// The text of [`RepairAction::Write`]. It may contain secrets.
     #[serde(skip)]
-    #[doc(hidden)] // internal
     pub content: Option<String>,
 }
 
@@ -95,7 +89,6 @@ impl HostRepair {
     }
 
     /// Whether `confirmed` has every name that the repair needs.
-    #[doc(hidden)] // internal
     pub fn is_confirmed(&self, confirmed: &[String]) -> bool {
         self.names().all(|name| confirmed.iter().any(|it| it == name))
     }

@@ -2,6 +2,7 @@
 
 use super::consent::Consent;
 use super::progress::RunProgress;
+use crate::distribution::Distribution;
 use crate::goal::{Goal, Removal};
 use crate::kube::ca_key::CaKey;
 use crate::kube::saved::SavedFiles;
@@ -10,7 +11,6 @@ pub use rrecover_base::etcd_data::SnapshotFile;
 use serde::{Deserialize, Serialize};
 
 /// The variables that openshift-ansible writes into etcd's configuration on every run.
-#[doc(hidden)] // internal
 pub const INITIAL_CLUSTER: [&str; 2] = ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
 /// The operator's request: the desired state of the cluster, read from the inventory and the extra variables.
@@ -28,15 +28,12 @@ pub struct WantedCluster {
     #[serde(default)]
     pub backup: Option<OpenedBackup>,
     /// The hosts' files in the newest backup, if `--identity` is given.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub saved_files: Option<SavedFiles>,
     /// The archives of binaries and images of the backup that `snapshot` is from.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub saved_binaries: Vec<String>,
     /// The CA keys in the backup that the run has opened.
-    #[doc(hidden)]
     #[serde(skip)]
     pub saved_keys: Vec<CaKey>,
     /// `etcd_signing_dir`: whether etcd's certificate requests are signed outside the cluster.
@@ -52,11 +49,9 @@ pub struct WantedCluster {
     /// `rr_bump_revision`: the amount by which a restore bumps the revision.
     pub bump_revision: u64,
     /// `rr_endpoint`: the `host:port` that is to become the cluster's API endpoint.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     /// Whether the run's playbooks have no play for repairs, like those that earlier releases exported.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_repairs: bool,
     /// What the operator has agreed to.
@@ -76,11 +71,9 @@ pub struct WantedCluster {
     #[serde(default)]
     pub others: Vec<WantedNode>,
     /// The hosts on which one service runs the control plane, as in k3s. They are diagnosed, but never joined as nodes.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<WantedNode>,
     /// The agents of k3s or RKE2. They are restarted, but not probed.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub agents: Vec<String>,
     /// The desired members of the etcd cluster for Kubernetes events; empty if it is absent or unaffected by the run.
@@ -91,19 +84,12 @@ pub struct WantedCluster {
     pub balancers: Vec<String>,
     /// The distribution that the inventory describes. `None` means Kubespray, unless the probe detects another one.
     #[serde(default)]
-    pub distribution: Option<String>,
-    /// Whether `distribution` is `okd3`. Kept for compatibility with earlier releases.
-    #[serde(default)]
-    pub openshift3: bool,
+    pub distribution: Option<Distribution>,
     /// The values of `ETCD_INITIAL_CLUSTER_STATE` and `ETCD_INITIAL_CLUSTER_TOKEN` that the installer would write the
     /// next time it runs; `None` if the installer does not write them.
     #[serde(default)]
     pub initial_cluster: Option<[String; 2]>,
 }
-
-/// The name that [`WantedCluster`] had in version 0.1.
-#[deprecated(note = "it is `WantedCluster`")]
-pub type Wanted = WantedCluster;
 
 impl WantedCluster {
     /// Returns the paths of the archives of binaries and images in the backup that this run has opened, if any.
@@ -123,7 +109,6 @@ impl WantedCluster {
     }
 
     /// Takes the scheme of the members' URLs from the hosts: the inventory's addresses do not say whether etcd has TLS.
-    #[doc(hidden)] // internal
     pub fn adopt_schemes(&mut self, status: &ClusterStatus) {
         let configs =
             || status.hosts.values().filter_map(|host| host.etcd.as_ref()?.config.as_ref());
@@ -218,11 +203,9 @@ pub struct OpenedBackup {
     /// The path of the etcd snapshot, if the backup has one.
     pub snapshot: Option<String>,
     /// The CA keys among the hosts' files.
-    #[doc(hidden)]
     #[serde(skip)]
     pub ca_keys: Vec<CaKey>,
     /// The path of the archive with a server's SQLite database, which takes the place of a snapshot.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<String>,
 }

@@ -19,6 +19,8 @@ pub mod support;
 #[cfg(test)]
 mod tests;
 
+use serde::{Deserialize, Serialize};
+
 pub use conventions::Conventions;
 pub use deployment::Deployment;
 pub use openshift4::NAME as OPENSHIFT4;
@@ -27,17 +29,9 @@ pub use strategy::{Advice, Manager, Strategy, Topic};
 /// The values of `etcd_restore`'s parameter `tool`: etcd's own, and each distribution that has a restore script.
 pub const RESTORE_TOOLS: &[&str] = &["etcdctl", "etcdutl", k0s::CONVENTIONS.name];
 
-/// Parts of built-in playbooks that moved into a distribution's folder, by the names under which they were released.
-pub const MOVED_PARTS: [(&str, &str); 5] = [
-    ("parts/embedded-etcd", "parts/k3s/members"),
-    ("parts/k0s", "parts/k0s/members"),
-    ("parts/microshift", "parts/microshift/certificates"),
-    ("parts/openshift4", "parts/openshift4/restore"),
-    ("parts/openshift4-nodes", "parts/openshift4/nodes"),
-];
-
 /// What installed a cluster.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "String", into = "&str")]
 pub enum Distribution {
     /// Kubespray, kubeadm, and etcd that was set up by hand.
     #[default]
@@ -49,6 +43,18 @@ pub enum Distribution {
     Rke2,
     MicroShift,
     K0s,
+}
+
+impl From<String> for Distribution {
+    fn from(name: String) -> Self {
+        Self::named(&name).unwrap_or_default()
+    }
+}
+
+impl From<Distribution> for &str {
+    fn from(distribution: Distribution) -> Self {
+        distribution.name()
+    }
 }
 
 impl Distribution {
@@ -112,7 +118,6 @@ impl Distribution {
 
     /// The inventory groups of the agents that a reset or a renewal restarts. An inventory need not say which of these
     /// distributions it describes.
-    #[doc(hidden)] // internal
     pub fn agent_groups() -> impl Iterator<Item = &'static str> {
         let servers = [Self::K3s, Self::Rke2].map(|one| one.conventions().server.as_ref());
         servers.into_iter().flatten().map(|server| server.agents)

@@ -141,7 +141,6 @@ impl Line {
 
 /// The value without its quotes. Inside double quotes a backslash keeps the next character as it
 /// is, inside single quotes nothing is special; a quote that is never closed is part of the value.
-#[doc(hidden)] // internal
 pub fn unquoted(value: &str) -> String {
     let inside = |quote| value.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote));
     if let Some(text) = inside('\'') {
@@ -160,7 +159,6 @@ pub fn unquoted(value: &str) -> String {
 }
 
 /// The value as it is written: bare where that reads back the same, else in double quotes.
-#[doc(hidden)] // internal
 pub fn spelled(value: &str) -> String {
     let bare = |c: char| c.is_ascii_graphic() && !"\"'\\`$#;".contains(c);
     if value.chars().all(bare) {

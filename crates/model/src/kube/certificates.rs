@@ -91,7 +91,6 @@ impl Certificate {
     }
 
     /// Whether the certificate is not valid yet, as one that was issued while a clock was ahead.
-    #[doc(hidden)] // internal
     pub fn is_early(&self, now: i64) -> bool {
         self.not_before > now.saturating_add(JUST_ISSUED)
     }
@@ -137,7 +136,6 @@ pub fn due(all: &[Certificate], now: i64, seconds: i64) -> impl Iterator<Item = 
 }
 
 /// Like [`due`], with those that are not valid yet, neither by this machine's clock nor by that of their `host`.
-#[doc(hidden)] // internal
 pub fn to_renew(
     all: &[Certificate],
     (now, host): (i64, i64),

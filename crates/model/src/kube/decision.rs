@@ -68,13 +68,11 @@ pub struct KubeDecision {
     #[serde(default)]
     pub moved: Moved,
     /// The changes to the API endpoint and its clients.
-    #[doc(hidden)]
     #[serde(default)]
     pub endpoint: EndpointChanges,
 }
 
 /// The changes to the API endpoint and its clients. Playbooks read them as `cluster.kube.endpoint`.
-#[doc(hidden)]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct EndpointChanges {

@@ -7,9 +7,6 @@ use crate::url::{host_of, is_local};
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
 
-#[doc(hidden)]
-pub use FileSystem as Disk;
-
 /// The probed Kubernetes state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KubeHost {
@@ -66,11 +63,9 @@ pub struct KubeHost {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub features: Vec<String>,
     /// The facts that explain why the kubelet or a static pod fails.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
     pub facts: Box<NodeFacts>,
     /// Where Kubernetes is on the host.
-    #[doc(hidden)]
     #[serde(default = "KubeLayout::usual", skip_serializing_if = "KubeLayout::is_usual")]
     pub layout: Box<KubeLayout>,
 }
@@ -144,7 +139,6 @@ pub struct Manifest {
 
 impl Manifest {
     /// Returns the name and summary of a file in the manifest directory; `None` if it is not named like a manifest.
-    #[doc(hidden)] // internal
     pub fn of(pod: &PodManifest) -> Option<(String, Self)> {
         // Some distributions append `-pod` to the name.
         let stem = pod.stem()?.trim_end_matches("-pod");
@@ -186,7 +180,6 @@ pub struct Certificate {
     /// Whether the private key is stored next to the certificate. For a CA, this means that the host can sign.
     pub has_key: bool,
     /// For a CA, the start of its public key's SHA-256, hexadecimal.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authority: Option<String>,
 }
@@ -216,11 +209,9 @@ pub struct Components {
     pub api_clients: Vec<(String, String)>,
     /// The error, if the components could not be listed. The other fields are then empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)] // internal
     pub unchecked: Option<String>,
     /// Whether `kube-system` has neither a Deployment nor the ConfigMap `kubeadm-config`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[doc(hidden)] // internal
     pub bare: bool,
 }
 
@@ -251,7 +242,6 @@ pub struct NodeView {
     /// Whether the node has the control plane role label, under the label's old or new name.
     pub control_plane: bool,
     /// Whether the node has the taint that keeps workloads off control planes.
-    #[doc(hidden)]
     #[serde(skip)]
     pub tainted: bool,
     /// The node's kubelet version.

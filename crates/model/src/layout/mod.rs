@@ -6,13 +6,9 @@
 mod configuration;
 mod facts;
 
-#[doc(hidden)] // internal
 pub use super::directory::parent;
-#[doc(hidden)] // internal
 pub use super::kube::layout::{KubeLayout, Located, Origin, Sources};
-#[doc(hidden)] // internal
 pub use configuration::Configuration;
-#[doc(hidden)] // internal
 pub use facts::{Facts, File, UnitFacts};
 
 use super::directory::usable;
@@ -23,10 +19,8 @@ use super::paths::EtcdPaths;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize, Serializer};
 
-#[doc(hidden)] // internal
 pub const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
 /// The binaries whose paths a [`Layout`] records.
-#[doc(hidden)] // internal
 pub const BINARIES: [&str; 6] = ["etcd", "etcdctl", "etcdutl", "kubectl", "kubeadm", "kubelet"];
 
 /// The paths and configuration of etcd and Kubernetes on one host. Playbooks read it as `cluster.layout[HOST]`.
@@ -66,13 +60,11 @@ pub struct Layout {
     pub disagreements: Vec<String>,
     /// Where Kubernetes is; `None` if it was not probed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)] // internal
     pub kubernetes: Option<Box<KubeLayout>>,
 }
 
 /// One value of etcd's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Setting {
     /// The value that etcd gets at its next start.
     pub value: String,
@@ -91,7 +83,6 @@ fn without_secrets<S: Serializer>(
 
 impl Layout {
     /// Returns the layout of a host that was not probed, from the inventory's paths.
-    #[doc(hidden)] // internal
     pub fn declared(paths: &EtcdPaths) -> Self {
         Self {
             unit: paths.unit.clone(),
@@ -103,7 +94,6 @@ impl Layout {
     }
 
     /// Derives the layout from a host's configuration, falling back to the inventory's `declared` paths.
-    #[doc(hidden)] // internal
     pub fn of(configuration: &Configuration, declared: &EtcdPaths) -> Self {
         let facts = configuration.facts();
         let mut layout = Self {
@@ -145,7 +135,6 @@ impl Layout {
     }
 
     /// The manifest of etcd's static pod, also if it was moved aside.
-    #[doc(hidden)] // internal
     pub fn pod(&self) -> Option<&PodManifest> {
         self.kubernetes.as_ref()?.etcd_pod.as_ref()
     }
@@ -161,7 +150,6 @@ impl Layout {
     }
 
     /// Returns the settings of the host's member by variable name, whether a unit or a static pod runs it.
-    #[doc(hidden)] // internal
     pub fn member_settings(&self) -> IndexMap<String, String> {
         if !self.has_member() {
             return self.pod_settings();
@@ -170,7 +158,6 @@ impl Layout {
     }
 
     /// Returns the path at which the kubelet runs etcd's manifest.
-    #[doc(hidden)] // internal
     pub fn manifest(&self, declared: &EtcdPaths) -> String {
         let Some(kube) = self.kubernetes.as_ref() else { return declared.manifest.clone() };
         let in_place = self
@@ -200,7 +187,6 @@ impl Layout {
     }
 
     /// Records where the inventory disagrees with the host. `variable` returns this host's value from the inventory.
-    #[doc(hidden)] // internal
     pub fn compare(&mut self, variable: impl Fn(&str) -> Option<String>) {
         let source = |key: &str| self.settings.get(key).map(|setting| &setting.source);
         let found = [
@@ -221,7 +207,6 @@ impl Layout {
 
     /// Fills in whatever the probe did not find with the inventory's paths.
     #[must_use]
-    #[doc(hidden)] // internal
     pub fn or_declared(mut self, declared: &EtcdPaths) -> Self {
         if self.unit.is_empty() {
             self = Self {
@@ -239,32 +224,27 @@ impl Layout {
     }
 
     /// Whether this host has the configuration of a systemd-managed etcd member.
-    #[doc(hidden)] // internal
     pub fn has_member(&self) -> bool {
         !self.settings.is_empty()
     }
 
     /// Whether `file` is one of the member's configuration files, or in its certificate directory.
-    #[doc(hidden)] // internal
     pub fn is_read_by_member(&self, file: &str) -> bool {
         let is_certificate = file.starts_with(&format!("{}/", self.cert_dir));
         self.has_member() && (is_certificate || self.files.iter().any(|own| own == file))
     }
 
     /// The paths of the server and peer certificates in etcd's configuration.
-    #[doc(hidden)] // internal
     pub fn certificates(&self) -> impl Iterator<Item = &str> {
         ["ETCD_CERT_FILE", "ETCD_PEER_CERT_FILE"].into_iter().filter_map(|key| self.setting(key))
     }
 
-    #[doc(hidden)] // internal
     pub fn setting(&self, key: &str) -> Option<&str> {
         self.settings.get(key).map(|setting| setting.value.as_str())
     }
 }
 
 /// Returns the files that the probe still has to fetch for [`Layout::of`].
-#[doc(hidden)] // internal
 pub fn files_needed(configuration: &Configuration) -> Vec<String> {
     let siblings = siblings(configuration).into_iter().map(|(_, path)| path);
     configuration.missing().cloned().chain(siblings).collect()

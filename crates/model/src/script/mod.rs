@@ -49,7 +49,6 @@ impl EtcdPaths {
 impl Layout {
     /// Returns a shell script that locates etcd using this layout. `host` is the host's inventory name. Code appended
     /// to the script may use `setting NAME`, `$unit`, `$cert_dir` and `$wal_dir`.
-    #[doc(hidden)] // internal
     pub fn script(&self, declared: &EtcdPaths, host: &str) -> String {
         let mut settings = EnvFile::default();
         for (key, setting) in &self.settings {

@@ -7,26 +7,22 @@ use crate::kube::server::{Datastore, ServerFacts};
 
 impl HostStatus {
     /// Returns the facts of the host's server, if it was probed as one.
-    #[doc(hidden)] // internal
     pub fn server(&self) -> Option<&ServerFacts> {
         self.kube()?.facts.server.as_ref()
     }
 
     /// Returns the facts of the host's node, then those of its etcd unit.
-    #[doc(hidden)] // internal
     pub fn facts(&self) -> impl Iterator<Item = &NodeFacts> + Clone {
         let of_etcd = self.etcd.as_ref().map(|etcd| &*etcd.facts);
         self.kube().map(|kube| &*kube.facts).into_iter().chain(of_etcd).filter(|it| !it.is_empty())
     }
 
     /// Returns the host's evidence; `None` if the probe has no facts of the host.
-    #[doc(hidden)] // internal
     pub fn evidence(&self) -> Option<&Evidence> {
         self.facts().next().map(|facts| &facts.evidence)
     }
 
     /// Like [`Self::evidence`], to add to it.
-    #[doc(hidden)] // internal
     pub fn evidence_mut(&mut self) -> Option<&mut Evidence> {
         let of_node = self.kube.iter_mut().flatten().map(|kube| &mut kube.facts);
         let mut all = of_node.chain(self.etcd.iter_mut().map(|etcd| &mut etcd.facts));
@@ -44,7 +40,6 @@ impl ClusterStatus {
 
     /// Returns the datastore with a host that uses it, if the servers have no etcd. SQLite serves only one host: among
     /// several, it shows a server that has lost its configuration.
-    #[doc(hidden)] // internal
     pub fn other_datastore(&self) -> Option<(&str, &Datastore)> {
         let all = || self.hosts.iter().filter_map(|(name, host)| Some((name, host.server()?)));
         let (host, first) = all().find(|(_, it)| it.datastore != Datastore::Etcd)?;

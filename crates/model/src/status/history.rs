@@ -26,20 +26,17 @@ pub struct DataCopy {
 /// The newest moment that the backup store can restore.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredMoment {
-    #[doc(hidden)] // internal
     pub cluster_id: u64,
     /// etcd's revision at that moment.
     pub revision: i64,
     /// In seconds since 1970.
     pub at: i64,
     /// The first revision of the recorded changes that lead up to it; `None` if it is a backup's moment.
-    #[doc(hidden)] // internal
     pub first_change: Option<i64>,
 }
 
 impl StoredMoment {
     /// Counts the recorded changes after a revision: `717 newer changes, recorded until …`. `None` if there are none.
-    #[doc(hidden)] // internal
     pub fn changes_after(self, revision: i64) -> Option<String> {
         let before = self.first_change? - 1;
         let (count, least) = (
@@ -87,7 +84,6 @@ pub struct RunMark {
 /// The state of a run.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-#[non_exhaustive]
 pub enum RunState {
     /// The run reached its goal.
     Finished,
@@ -102,7 +98,6 @@ pub enum RunState {
 
 impl ClusterStatus {
     /// Returns the newest run recorded on any host; `None` if that run finished. A host that was off has an old record.
-    #[doc(hidden)] // internal
     pub fn unfinished_run(&self) -> Option<&RunMark> {
         let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
         let order = |mark: &&RunMark| {

@@ -90,7 +90,6 @@ pub enum PeerAnswer {
 
 impl PeerAnswer {
     /// The reason of [`Self::NotChecked`] if the peer port cannot be connected to.
-    #[doc(hidden)] // internal
     pub const UNREACHABLE: &str = "the peer port is unreachable";
 
     pub(crate) fn is_unreachable(&self) -> bool {

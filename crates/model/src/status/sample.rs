@@ -71,7 +71,6 @@ impl DataSample {
     }
 
     /// Whether the two members have the same hash at the same revision.
-    #[doc(hidden)] // internal
     pub fn same_hash(&self, other: &Self) -> bool {
         self.comparable(other).is_some_and(|(own, theirs)| own == theirs)
     }

@@ -14,7 +14,7 @@ use crate::event::{Event, Status};
 use crate::journal::{Record, Step};
 use crate::modules::{Args, Context, Outcome};
 use crate::template::Scope;
-use crate::transport::Connection;
+use rrecover_ssh::Connection;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -5,8 +5,9 @@
 //! `async_status` checks it later.
 
 use crate::modules::{Outcome, job_dir};
-use crate::transport::{BoxStream, Command, Connection, Output, RunAs, TransportError, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::{BoxStream, Command, Connection, Output, RunAs, TransportError};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 

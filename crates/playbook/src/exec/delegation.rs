@@ -5,7 +5,7 @@ use super::task_context::HostTask;
 use super::variables::explained;
 use crate::plan::Reached;
 use crate::template::{OMIT, Scope};
-use crate::transport::Target;
+use rrecover_ssh::Target;
 use serde_json::Value;
 
 /// Where a task runs.

@@ -3,8 +3,8 @@
 use super::batch::{Batch, Left, Nesting};
 use super::result::End;
 use super::state::{BatchState, locked};
-use crate::error::{did_you_mean, near_matches};
 use crate::plan::PlannedTask;
+use rrecover_base::error::{did_you_mean, near_matches};
 use std::sync::Arc;
 
 impl Batch<'_> {

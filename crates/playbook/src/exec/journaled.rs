@@ -6,8 +6,8 @@
 use super::services::Hosts;
 use crate::journal::Journal;
 use crate::modules::Peers;
-use crate::transport::{BoxStream, Command, Connection, Output, RunAs, TransportError};
 use async_trait::async_trait;
+use rrecover_ssh::{BoxStream, Command, Connection, Output, RunAs, TransportError};
 use std::fmt;
 use std::sync::Arc;
 use tokio::sync::Mutex;

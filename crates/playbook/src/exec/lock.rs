@@ -6,8 +6,9 @@
 use super::liveness::has_ended;
 use super::services::Hosts;
 use crate::journal::Checkpoint;
-use crate::transport::{Command, Input, RunAs, TransportError, quote};
 use futures_util::future::join_all;
+use rrecover_base::quote;
+use rrecover_ssh::{Command, Input, RunAs, TransportError};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Describes the outcome of a run.
 
-use crate::error::Kind;
 use crate::event::Stats;
 use indexmap::IndexMap;
+use rrecover_base::error::Kind;
 
 /// How a run ended, before its promise is verified.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,7 +5,7 @@ use crate::event::Status;
 use crate::modules::{CACHEABLE, FACTS, ModuleError, Outcome, fact_variables};
 use crate::plan::{PlannedTask, Text};
 use crate::template::Scope;
-use crate::transport::TransportError;
+use rrecover_ssh::TransportError;
 use serde_json::{Map, Value, json};
 
 /// How one try ended.

@@ -4,7 +4,7 @@ use crate::modules::{ModuleError, TemplateOptions, Templates, fact_variables};
 use crate::plan::{Layers, PlannedPlay, PlayHosts};
 use crate::playbook::{self, Role, Task};
 use crate::template::{HostVariables, Scope, TemplateError, Whitespace};
-use crate::text;
+use rrecover_base::text;
 use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::path::Path;

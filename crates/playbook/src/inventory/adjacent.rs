@@ -3,8 +3,8 @@
 use super::files::{self, Files};
 use super::tree::Tree;
 use super::{Sources, Variable, Variables, value};
-use crate::error::{Location, Problem, Problems};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems};
 use serde_json::Value;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};

@@ -2,8 +2,8 @@
 
 use super::files::Files;
 use super::{Variable, Variables, adjacent, key_values};
-use crate::error::{Problem, Problems};
 use crate::vault::Vault;
+use rrecover_base::error::{Problem, Problems};
 use std::path::Path;
 
 /// The name that mistakes on the command line are shown under.

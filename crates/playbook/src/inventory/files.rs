@@ -1,9 +1,9 @@
 //! Reads the files that the operator named, and records which ones were read.
 
-use crate::error::{Location, Problem, Problems};
-use crate::text;
 use crate::vault::{self, Vault};
-use crate::yaml::{self, Node};
+use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::text;
+use rrecover_base::yaml::{self, Node};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

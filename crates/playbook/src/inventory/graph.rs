@@ -3,8 +3,8 @@
 use super::listing::shown;
 use super::tree::ALL;
 use super::{Inventory, Variables, python, value};
-use crate::error::Problem;
 use crate::vault::Sealed;
+use rrecover_base::error::Problem;
 use serde_json::{Map, Value};
 
 impl Inventory {

@@ -2,9 +2,9 @@
 
 use super::tree::{Tree, UNGROUPED};
 use super::{Variable, address, literal, range, words};
-use crate::error::{Location, Problem, Problems};
-use crate::text;
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::text;
 
 /// What the lines of a section are.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -171,7 +171,7 @@ impl Reader<'_> {
                 Pending::Child(at, parents) => (at, format!("[{}:children]", parents.join(", "))),
             };
             let known = self.tree.groups.keys().filter(|name| **name != group);
-            let near = crate::error::near_matches(&group, known.map(String::as_str));
+            let near = rrecover_base::error::near_matches(&group, known.map(String::as_str));
             let hint = match near.first() {
                 Some(name) => format!("did you mean `{name}`? If not, add an empty `[{group}]`"),
                 None => format!("add an empty `[{group}]`"),

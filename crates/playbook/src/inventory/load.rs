@@ -7,9 +7,9 @@ use super::{
     Ignored, Sources, Variable, Variables, address, extra, ini, magic, pattern, precedence, script,
     yaml_file,
 };
-use crate::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use crate::vault::Vault;
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use std::collections::{BTreeMap, HashSet};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

@@ -34,9 +34,9 @@ mod words;
 mod yaml_file;
 mod yaml_text;
 
-use crate::error::Location;
 use crate::vault::Vault;
 use indexmap::IndexMap;
+use rrecover_base::error::Location;
 use serde_json::Value;
 use std::path::PathBuf;
 

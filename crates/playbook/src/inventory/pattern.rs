@@ -5,9 +5,9 @@
 use super::address;
 use super::magic::LOCALHOST;
 use super::tree::Tree;
-use crate::error::{Problem, did_you_mean, near_matches};
 use indexmap::IndexSet;
 use regex::Regex;
+use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use std::path::Path;
 
 /// What becomes of a name that neither a host nor a group has.
@@ -49,7 +49,7 @@ fn parts(pattern: &str) -> Result<Vec<String>, Problem> {
     for part in split(pattern) {
         match part.strip_prefix('@') {
             Some(file) => {
-                let text = crate::text::read(Path::new(file)).map_err(|error| {
+                let text = rrecover_base::text::read(Path::new(file)).map_err(|error| {
                     Problem::new(format!("cannot read the host pattern file `{file}`: {error}"))
                 })?;
                 parts.extend(text.lines().map(|line| line.trim().to_owned()));

@@ -2,8 +2,8 @@
 
 use super::Variable;
 use super::tree::Tree;
-use crate::error::{Problem, Problems};
-use crate::yaml::Node;
+use rrecover_base::error::{Problem, Problems};
+use rrecover_base::yaml::Node;
 
 /// The group of all nodes. No other inventory has it.
 const ALL_NODES: &str = "rke";

@@ -3,9 +3,9 @@
 use super::Variable;
 use super::tree::Tree;
 use super::value::unsafe_values;
-use crate::error::{Problem, Problems};
 use crate::program::{self, ProgramError};
 use indexmap::IndexSet;
+use rrecover_base::error::{Problem, Problems};
 use serde_json::{Map, Value};
 use std::path::Path;
 use std::process::{Command, Stdio};

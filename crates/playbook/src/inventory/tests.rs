@@ -1,6 +1,6 @@
 use super::*;
-use crate::error::Problems;
 use crate::testing::write_script;
+use rrecover_base::error::Problems;
 use std::path::Path;
 
 fn write(directory: &Path, name: &str, text: &str) -> String {
@@ -10,7 +10,7 @@ fn write(directory: &Path, name: &str, text: &str) -> String {
     path.display().to_string()
 }
 
-fn load(source: &str) -> Result<Inventory, crate::error::Problems> {
+fn load(source: &str) -> Result<Inventory, rrecover_base::error::Problems> {
     Inventory::load(&Sources { inventory: vec![source.to_owned()], ..Sources::default() })
 }
 
@@ -22,7 +22,7 @@ fn problems(name: &str, text: &str) -> Vec<String> {
         assert!(problem.hint.is_some(), "no hint: {problem}");
         assert!(problem.location.as_ref().unwrap().file.ends_with(name), "{problem}");
     }
-    let place = |at: &crate::error::Location| format!("{}:{}", at.line, at.column);
+    let place = |at: &rrecover_base::error::Location| format!("{}:{}", at.line, at.column);
     found.iter().map(|p| format!("{} {}", place(p.location.as_ref().unwrap()), p.message)).collect()
 }
 

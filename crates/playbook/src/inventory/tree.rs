@@ -1,9 +1,9 @@
 //! Collects the groups and hosts of all sources into one hierarchy.
 
 use super::{Variable, Variables};
-use crate::error::Problem;
-use crate::yaml::Node;
 use indexmap::{IndexMap, IndexSet};
+use rrecover_base::error::Problem;
+use rrecover_base::yaml::Node;
 use std::collections::HashMap;
 
 /// The group that holds everything.

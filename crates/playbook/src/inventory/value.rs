@@ -1,10 +1,10 @@
 //! Converts YAML nodes to variables.
 
 use super::{Variable, Variables};
-use crate::error::{Location, Problem, Problems};
 use crate::vault::Sealed;
-use crate::yaml::{Node, NodeKind};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::{Map, Value};
 
 /// The key under which `!unsafe` text stands: text that must never be rendered as a template. It is

@@ -2,9 +2,9 @@
 
 use super::tree::Tree;
 use super::{ini, k0sctl_file, rke_file, value};
-use crate::error::{Location, Problem, Problems};
-use crate::yaml::{Node, NodeKind};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::Value;
 
 /// Reads a YAML inventory into `tree` and notes every mistake in it.

@@ -2,7 +2,7 @@
 
 use super::python;
 use crate::vault::Sealed;
-use crate::yaml::resolve_plain;
+use rrecover_base::yaml::resolve_plain;
 use serde_json::Value;
 
 /// Bytes of a key that stands before its colon in one line.

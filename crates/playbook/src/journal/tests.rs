@@ -1,6 +1,6 @@
 use super::*;
 use crate::event::Status;
-use crate::redact::{Redactor, Secret};
+use rrecover_base::redact::{Redactor, Secret};
 use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

@@ -2,8 +2,9 @@
 
 use super::command::{ended, guard};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::{Output, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::Output;
 
 /// The directory of a job on its host, for a script.
 pub fn job_dir(job: &str) -> String {

@@ -4,7 +4,7 @@ use super::args::wrong;
 use super::look::Entry;
 use super::mode::{Base, Mode};
 use super::{Args, ModuleError, Parameter};
-use crate::transport::quote;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 const SELINUX: &str = "set the label with `command: chcon …`, or rely on the SELinux policy";

@@ -2,9 +2,10 @@
 
 use super::args::wrong;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
 use jiff::ZonedDateTime;
+use rrecover_base::quote;
+use rrecover_ssh::{Input, Output};
 use serde_json::{Map, Value, json};
 
 /// The module.

@@ -1,8 +1,8 @@
 //! Gives a module access to its host, to other hosts and to the task's execution options.
 
 use super::ModuleError;
-use crate::transport::{Command, Connection, Output, RunAs, TransportError};
 use async_trait::async_trait;
+use rrecover_ssh::{Command, Connection, Output, RunAs, TransportError};
 use serde_json::{Map, Value};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -151,7 +151,7 @@ impl Context {
     pub fn command(&self, script: impl Into<String>) -> Command {
         let mut text = String::new();
         for (name, value) in &self.environment {
-            text.push_str(&format!("export {name}={}\n", crate::transport::quote(value)));
+            text.push_str(&format!("export {name}={}\n", rrecover_base::quote(value)));
         }
         text.push_str(&script.into());
         Command::new(text).run_as(self.run_as.clone()).deadline(self.deadline)

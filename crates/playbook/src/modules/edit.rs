@@ -6,7 +6,7 @@ use super::look::{self, Entry, Look, Seen};
 use super::source::Source;
 use super::write::{self, Target};
 use super::{Args, Context, ModuleError, Outcome, diff};
-use crate::transport::quote;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};

@@ -4,8 +4,8 @@ use super::look::{Look, look};
 use super::source::Source;
 use super::write::file_error;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::files;
 use async_trait::async_trait;
+use rrecover_ssh::files;
 use serde_json::Value;
 use std::path::{Component, Path, PathBuf};
 

@@ -6,8 +6,9 @@ use super::mode::{Base, Mode};
 use super::pattern::Pattern;
 use super::stat::{self, digest_program};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::{Input, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 use serde_json::{Map, Value, json};
 
 /// The module.

@@ -6,8 +6,8 @@ use super::http::{HTTP, Request, Response, masked};
 use super::look::{Entry, Look, Seen, look};
 use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use std::time::Instant;
 
 /// The module.

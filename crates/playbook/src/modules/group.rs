@@ -5,8 +5,8 @@ use super::args::whole_number;
 use super::host_script::HostScript;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 
 /// The module.
 #[derive(Debug)]

@@ -1,7 +1,8 @@
 //! Runs a shell script file on a host: prepends its input variables, and turns its refusal exit code into an error.
 
 use super::{Args, Context, ModuleError};
-use crate::transport::{Input, Output, Sink, quote};
+use rrecover_base::quote;
+use rrecover_ssh::{Input, Output, Sink};
 use std::time::Duration;
 
 /// The exit code by which a script says that a safety rule forbids what it was asked for.

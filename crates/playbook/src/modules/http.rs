@@ -5,7 +5,8 @@
 
 use super::args::{whole_number, wrong};
 use super::{Args, Context, ModuleError, Parameter};
-use crate::transport::{Input, Output, quote};
+use rrecover_base::quote;
+use rrecover_ssh::{Input, Output};
 use serde_json::Value;
 
 const NO_CURL: i32 = 90;

@@ -1,7 +1,7 @@
 //! Inspects a path on the host with one command: its type, owner and content.
 
 use super::{Context, ModuleError};
-use crate::transport::quote;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 /// What stands at a path. Symbolic links are not followed, unless asked for.

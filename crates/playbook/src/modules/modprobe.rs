@@ -3,8 +3,8 @@
 use super::host_script::HostScript;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use std::collections::BTreeSet;
 
 /// The module.

@@ -4,8 +4,9 @@ use super::args::whole_number;
 use super::host_script::HostScript;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::{Input, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 
 /// The module.
 #[derive(Debug)]

@@ -1,6 +1,6 @@
 //! Defines the results and errors of modules.
 
-use crate::transport::TransportError;
+use rrecover_ssh::TransportError;
 use serde_json::{Map, Value};
 
 /// What a module did. What a task registers is made from this.

@@ -3,8 +3,8 @@
 use super::apt::Apt;
 use super::host_script::HostScript;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use serde_json::{Map, json};
 
 /// The module.

@@ -1,8 +1,8 @@
 //! Implements `raw`, which runs a script unmodified, with no `creates` or `removes` check.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, command};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 
 /// The module.
 #[derive(Debug)]

@@ -3,8 +3,9 @@
 use super::args::whole_number;
 use super::wait_for_connection::knock;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::{TransportError, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::TransportError;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 

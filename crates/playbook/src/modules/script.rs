@@ -2,8 +2,9 @@
 
 use super::command::{ended, expand, split};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, source};
-use crate::transport::{Command, Input, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::{Command, Input};
 
 /// The module.
 #[derive(Debug)]

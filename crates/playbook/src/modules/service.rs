@@ -5,8 +5,8 @@
 //! although the process is fine, so `no_block` starts without waiting.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 /// The module, under one of its names.

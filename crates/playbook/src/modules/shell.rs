@@ -1,8 +1,8 @@
 //! Implements `shell`, which runs a script in the host's shell.
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, command};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 
 /// The module.
 #[derive(Debug)]

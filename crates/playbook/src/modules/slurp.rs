@@ -2,10 +2,10 @@
 
 use super::edit::failed;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::quote;
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use rrecover_base::quote;
 
 /// The module.
 #[derive(Debug)]

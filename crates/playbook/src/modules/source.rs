@@ -1,9 +1,9 @@
 //! Locates and reads the local content that is sent to a host.
 
 use super::{Args, Context, ModuleError};
-use crate::transport::Input;
 use bytes::Bytes;
 use md5::Md5;
+use rrecover_ssh::Input;
 use sha1::Sha1;
 use sha2::{Digest, Sha256};
 use std::collections::HashMap;

@@ -3,8 +3,8 @@
 use super::args::wrong;
 use super::look::{self, Entry, Look};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 /// The module.

@@ -4,8 +4,9 @@ use super::host_script::HostScript;
 use super::paths;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::{Input, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 
 /// The module.
 #[derive(Debug)]

@@ -4,8 +4,8 @@ use super::args::wrong;
 use super::look::{self, Look};
 use super::write::with_entry;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 
 /// The module.
 #[derive(Debug)]

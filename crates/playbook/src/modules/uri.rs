@@ -7,8 +7,9 @@ use super::http::{HTTP, Request, Response, masked};
 use super::look::{Look, look};
 use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths, source};
-use crate::transport::{Input, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 use serde_json::{Map, Value, json};
 use std::time::Instant;
 

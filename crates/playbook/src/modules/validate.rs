@@ -3,7 +3,7 @@
 use super::args::wrong;
 use super::command::{expand, split};
 use super::{Args, ModuleError, Outcome};
-use crate::transport::Output;
+use rrecover_ssh::Output;
 
 /// The exit code by which a script says that the program did not like the file.
 const INVALID: i32 = 96;

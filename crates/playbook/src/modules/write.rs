@@ -5,8 +5,9 @@ use super::look::{self, Entry, Look, Seen, look};
 use super::mode::{Base, Mode};
 use super::source::{LARGEST_DIFF, Source};
 use super::{Args, Context, ModuleError, Outcome, diff, paths, validate};
-use crate::transport::files::{self, FileError, Place, Steps};
-use crate::transport::{Output, quote};
+use rrecover_base::quote;
+use rrecover_ssh::Output;
+use rrecover_ssh::files::{self, FileError, Place, Steps};
 use serde_json::{Map, Value, json};
 
 /// Where and how a file is put.

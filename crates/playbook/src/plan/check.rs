@@ -1,9 +1,9 @@
 //! Checks templates and conditions for errors that can be found without variables.
 
 use super::names::task_name;
-use crate::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use crate::playbook::{Keywords, Play, Playbook, Target, Task, Templated, Text};
 use crate::template::{TemplateError, check_expression, check_text, is_kept, is_template};
+use rrecover_base::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use serde_json::Value;
 use std::sync::Arc;
 

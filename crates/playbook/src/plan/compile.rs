@@ -9,10 +9,10 @@ use super::names::{play_name, rendered, task_name};
 use super::tags::{Tags, of_task, shown, starts_here};
 use super::task::{Planning, TaskInput, flag, note};
 use super::unsettled::{unsettled_handlers, unsettled_in};
-use crate::error::{Problem, Problems, did_you_mean, near_matches};
 use crate::inventory::Inventory;
 use crate::playbook::{Block, Catalog, Include, Play, Playbook, Step, Task};
 use crate::template::Scope;
+use rrecover_base::error::{Problem, Problems, did_you_mean, near_matches};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 

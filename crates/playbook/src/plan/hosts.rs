@@ -1,9 +1,9 @@
 //! Selects the hosts of a play, orders them and splits them into batches.
 
 use super::known::{Known, is_local};
-use crate::error::{Problem, Problems};
 use crate::playbook::{Play, Templated};
 use crate::template::{Scope, TemplateError};
+use rrecover_base::error::{Problem, Problems};
 use serde_json::Value;
 
 /// The hosts of a play.

@@ -50,12 +50,6 @@ impl Known {
         self.cluster = Some(cluster);
     }
 
-    /// The inventory's variables of a host; `None` when there is no such host.
-    #[deprecated(note = "it is `written`, of which a scope can be made")]
-    pub fn host(&self, host: &str) -> Option<Scope> {
-        self.written(host).map(Scope::new)
-    }
-
     /// The inventory's variables of a host as they are written, with those beside the first playbook;
     /// `None` when there is no such host.
     pub fn written(&self, host: &str) -> Option<Map<String, Value>> {

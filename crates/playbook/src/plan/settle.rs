@@ -2,9 +2,9 @@
 
 use super::loops::{NoItems, loop_items};
 use super::model::Settled;
-use crate::error::Problem;
 use crate::playbook::{Loop, Text};
 use crate::template::Scope;
+use rrecover_base::error::Problem;
 use serde_json::Value;
 
 /// Whether all conditions hold. One that does not hold settles it, whatever the others are; one

@@ -1,8 +1,8 @@
 //! Selects tasks by `--tags`, `--skip-tags` and `--start-at-task`.
 
-use crate::error::Problem;
 use crate::playbook::{Keywords, Task};
 use crate::template::{Scope, is_template};
+use rrecover_base::error::Problem;
 use serde_json::Value;
 
 /// What `--tags` and `--skip-tags` say.

@@ -7,9 +7,9 @@ use super::names::{rendered, step_id, task_name};
 use super::precedence::Layers;
 use super::reached::Reached;
 use super::settle::{conditions, items, with_item};
-use crate::error::{Problem, Problems, did_you_mean, near_matches};
 use crate::playbook::{Catalog, Play, Task, Templated};
 use crate::template::{HostVariables, Scope};
+use rrecover_base::error::{Problem, Problems, did_you_mean, near_matches};
 use serde_json::{Map, Value};
 use std::sync::Arc;
 

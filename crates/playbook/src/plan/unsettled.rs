@@ -3,9 +3,9 @@
 use super::model::{PlannedBlock, PlannedRole, PlannedStep, PlannedTask};
 use super::names::{step_id, task_name};
 use super::tags::{Tags, of_task, shown, shown_as_written};
-use crate::error::Problems;
 use crate::playbook::{Play, Step, Task};
 use crate::template::Scope;
+use rrecover_base::error::Problems;
 use std::sync::Arc;
 
 impl PlannedTask {

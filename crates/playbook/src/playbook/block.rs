@@ -8,8 +8,8 @@ use super::model::{Block, Step, Task};
 use super::role::RoleFiles;
 use super::role_use::Use;
 use super::words::spelled_out;
-use crate::error::Problem;
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::Problem;
+use rrecover_base::yaml::{Node, NodeKind};
 use std::sync::Arc;
 
 /// Blocks in blocks and imports in imports end here.

@@ -2,9 +2,9 @@
 
 use super::keys::entries;
 use super::model::{Keywords, Templated, Text, never_rendered};
-use crate::error::{Location, Problem, Problems};
 use crate::vault::Sealed;
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 

@@ -6,8 +6,8 @@ use super::include::{RoleTarget, Target};
 use super::keys::{entries, unknown};
 use super::model::Templated;
 use super::words::spelled_out;
-use crate::error::{Problem, Problems};
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::{Problem, Problems};
+use rrecover_base::yaml::{Node, NodeKind};
 
 /// What is included, from what stands behind the key and under `args`.
 pub(super) fn target(

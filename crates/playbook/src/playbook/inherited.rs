@@ -3,8 +3,8 @@
 use super::fields::{conditions, keyword, notified, templated};
 use super::model::{Keywords, Task, Templated, Text};
 use super::role::Role;
-use crate::error::{Location, Problems};
-use crate::yaml::Node;
+use rrecover_base::error::{Location, Problems};
+use rrecover_base::yaml::Node;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! Lists the supported and the unsupported keywords of plays, tasks and blocks.
 
-use crate::error::{Problem, Problems, did_you_mean, near_matches};
-use crate::yaml::Node;
+use rrecover_base::error::{Problem, Problems, did_you_mean, near_matches};
+use rrecover_base::yaml::Node;
 
 /// Keys that plays, blocks and tasks share.
 pub(super) const SHARED: &[&str] = &[

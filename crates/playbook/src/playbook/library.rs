@@ -1,7 +1,7 @@
 //! Finds playbooks, either built in or in files.
 
-use crate::error::{Problem, did_you_mean, near_matches};
 use include_dir::Dir;
+use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -146,7 +146,7 @@ impl Source {
                 .and_then(|file| file.contents_utf8())
                 .map(str::to_owned)
                 .ok_or_else(|| io::Error::from(io::ErrorKind::NotFound)),
-            Self::Disk(path) => crate::text::read(path),
+            Self::Disk(path) => rrecover_base::text::read(path),
         }
     }
 }

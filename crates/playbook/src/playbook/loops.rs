@@ -4,8 +4,8 @@ use super::catalog::Catalog;
 use super::fields::{conditions, templated, variable};
 use super::keys::{entries, short_name, unknown};
 use super::model::{Loop, LoopKind, Task};
-use crate::error::{Problem, Problems};
-use crate::yaml::Node;
+use rrecover_base::error::{Problem, Problems};
+use rrecover_base::yaml::Node;
 
 const CONTROL: [&str; 7] =
     ["loop_var", "index_var", "label", "pause", "extended", "extended_allitems", "break_when"];

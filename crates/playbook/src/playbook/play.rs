@@ -6,8 +6,8 @@ use super::inherited::InheritedKeywords;
 use super::keys::{PLAY, PLAY_REFUSED, SHARED, entries, refused, unknown};
 use super::load::{Brought, Loader};
 use super::model::{Play, Sections};
-use crate::error::{Problem, Problems};
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::{Problem, Problems};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::Value;
 use std::sync::Arc;
 

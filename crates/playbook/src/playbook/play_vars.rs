@@ -5,8 +5,8 @@ use super::keys::{entries, unknown};
 use super::library::Source;
 use super::load::Loader;
 use super::model::{Play, Prompt};
-use crate::error::Problem;
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::Problem;
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::Value;
 
 const PROMPT: [&str; 6] = ["name", "prompt", "default", "private", "confirm", "unsafe"];

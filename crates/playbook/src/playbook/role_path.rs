@@ -2,8 +2,8 @@
 
 use super::library::Source;
 use super::load::Loader;
-use crate::error::Problem;
-use crate::yaml::Node;
+use rrecover_base::error::Problem;
+use rrecover_base::yaml::Node;
 use serde_json::{Map, Value};
 use std::path::{Path, PathBuf};
 

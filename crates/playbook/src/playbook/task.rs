@@ -11,8 +11,8 @@ use super::keys::{INCLUDE, SHARED, TASK, TASK_REFUSED, entries, refused, short_n
 use super::load::Loader;
 use super::loops::{control, repeat};
 use super::model::{Keywords, Task, Templated};
-use crate::error::{Problem, Problems, did_you_mean, near_matches};
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::error::{Problem, Problems, did_you_mean, near_matches};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::Value;
 
 /// The modules that can run in the background: they are one command on the host.

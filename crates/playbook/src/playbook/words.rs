@@ -1,6 +1,6 @@
 //! Splits `creates=/x name="a b" {{ c }}` into words as Ansible does, never inside quotes or template braces.
 
-use crate::yaml::{Node, NodeKind};
+use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::Value;
 use std::borrow::Cow;
 

@@ -8,9 +8,9 @@ use super::numbers::Number;
 use super::python::python_text;
 use super::scope::Scope;
 use super::value::{carry, is_list, items, present, refuse, truth, type_name};
-use crate::error::near_matches;
 use minijinja::value::ValueKind;
 use minijinja::{Error, Value};
+use rrecover_base::error::near_matches;
 
 /// The arguments of a call as they were written.
 #[derive(Debug, Clone, Default)]

@@ -1,6 +1,6 @@
 //! Defines the errors of evaluating a template or an expression.
 
-use crate::error::{Location, Problem, did_you_mean};
+use rrecover_base::error::{Location, Problem, did_you_mean};
 
 /// Why a template or an expression has no value.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,7 +1,7 @@
 //! Resolves the short and the fully qualified names of filters, tests and lookups.
 
 use super::error::TemplateError;
-use crate::error::near_matches;
+use rrecover_base::error::near_matches;
 
 /// The collections whose filters are here.
 pub(super) const FILTER_COLLECTIONS: &[&str] = &[

@@ -3,8 +3,8 @@
 use super::chain::Chain;
 use super::error::TemplateError;
 use super::lazy;
-use crate::error::{Location, near_matches};
 use crate::vault::{Vault, is_sealed};
+use rrecover_base::error::{Location, near_matches};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
 use std::fmt;

@@ -10,10 +10,10 @@ mod sealed;
 #[cfg(test)]
 mod tests;
 
-use crate::error::{Location, Problem};
-use crate::redact::{Redactor, Secret};
 use cipher::CipherError;
 use envelope::Envelope;
+use rrecover_base::error::{Location, Problem};
+use rrecover_base::redact::{Redactor, Secret};
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};

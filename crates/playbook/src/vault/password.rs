@@ -2,9 +2,9 @@
 
 use super::envelope::DEFAULT_ID;
 use super::{Vault, is_sealed};
-use crate::error::{Location, Problem};
 use crate::program::{self, ProgramError};
-use crate::redact::Secret;
+use rrecover_base::error::{Location, Problem};
+use rrecover_base::redact::Secret;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

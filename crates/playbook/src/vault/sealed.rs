@@ -1,6 +1,6 @@
 //! Represents one encrypted variable value.
 
-use crate::error::Location;
+use rrecover_base::error::Location;
 use serde_json::{Map, Value, json};
 
 /// The key under which encrypted text stands; the spelling of `ansible-inventory --list`.

@@ -75,7 +75,7 @@ impl Run {
     ) -> Result<Inventory, String> {
         let host =
             Host { connection: pool.connect(name).await.map_err(text)?, run_as: pool.run_as(name) };
-        let conventions = decision.distribution().conventions();
+        let conventions = decision.distribution.conventions();
         let server = conventions.server.as_ref().map(|it| it.unit).zip(conventions.shell.salvage);
         let directory = Temporary::new().map_err(|failure| failure.message)?;
         let mut path = PathBuf::from(&salvage.salvaged.snapshot.path);

@@ -1,11 +1,12 @@
 //! Copies a datastore's files to this machine.
 
 use crate::screen::Screen;
+use rrecover_base::quote;
 use rrecover_formats::sqlite;
 use rrecover_model::script::{PREAMBLE, variables};
 use rrecover_model::status::{DataContent, EtcdHost};
 use rrecover_probe::save_output;
-use rrecover_ssh::{Command, Connection, RunAs, files, quote};
+use rrecover_ssh::{Command, Connection, RunAs, files};
 use rrecover_steps::FINGERPRINT;
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom, Write};

@@ -41,7 +41,6 @@ pub(crate) struct Examined {
 
 impl Session {
     /// Examines the files again with the backup of `source` as an older copy, if a salvage has holes without it.
-    #[doc(hidden)] // internal
     pub async fn salvage_with(
         &mut self,
         source: RepairSource,

@@ -11,12 +11,13 @@ use crate::operator::Operator;
 use crate::session::Session;
 use futures_util::future::join_all;
 use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
 use rrecover_inventory::wanted;
 use rrecover_model::assess;
 use rrecover_model::decision::Verdict;
 use rrecover_model::status::RunState;
 use rrecover_playbook::exec::lock::{Holder, Lock};
-use rrecover_ssh::{Command, Pool, RunAs, quote};
+use rrecover_ssh::{Command, Pool, RunAs};
 use std::sync::Arc;
 
 /// The data and files that runs have kept on a cluster's hosts, and which of them may be removed.

@@ -6,9 +6,10 @@ use super::clean::removal;
 use super::kept::{COPYING, ItemKind, Kept, LISTING, as_root};
 use crate::session::Session;
 use futures_util::future::join_all;
+use rrecover_base::quote;
 use rrecover_model::departure::Departure;
 use rrecover_model::kube::ca_key::CaKey;
-use rrecover_ssh::{Command, Pool, quote};
+use rrecover_ssh::{Command, Pool};
 use std::collections::HashSet;
 
 /// Erases the departed hosts, and returns a line for the operator about each.

@@ -214,7 +214,7 @@ impl Round {
             && kube.moved.hosts.is_empty();
         // The services of other distributions would not read the files that an undo puts back.
         let is_kubeadms =
-            kube.renew.again.is_empty() || self.decision.distribution() == Distribution::Kubespray;
+            kube.renew.again.is_empty() || self.decision.distribution == Distribution::Kubespray;
         match action {
             Action::Restore if !self.followed && !self.began_to_destroy(run) => {
                 Some(Change::Nothing)

@@ -4,10 +4,11 @@ use crate::session::Session;
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::error::Problem;
+use rrecover_base::quote;
 use rrecover_model::layout::Layout;
 use rrecover_model::paths::EtcdPaths;
 use rrecover_probe as probe;
-use rrecover_ssh::{Command, Output, Pool, RunAs, files, quote};
+use rrecover_ssh::{Command, Output, Pool, RunAs, files};
 use std::time::Duration;
 
 /// The deadline for listing a host's items. `du` may have to read large directories from a busy disk.

@@ -33,7 +33,7 @@ pub(super) fn refusal(operation: &Operation) -> Option<Failure> {
 type Reason = (String, String);
 
 fn by_distribution(decision: &Decision) -> Reason {
-    let why = (decision.distribution().strategy().advice)(Topic::NoUndo);
+    let why = (decision.distribution.strategy().advice)(Topic::NoUndo);
     let why = why.map_or_else(|| "the distribution restored etcd".to_owned(), |why| why.what);
     let nearest = "to roll back to a backup from before the run";
     (why, format!("{nearest}: `rrecover play restore-cluster-state -e etcd_snapshot=FILE`"))

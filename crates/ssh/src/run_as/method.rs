@@ -2,7 +2,8 @@
 
 use super::Talk;
 use crate::ssh_config::shell_words;
-use crate::{RunAs, RunAsMethod, quote};
+use crate::{RunAs, RunAsMethod};
+use rrecover_base::quote;
 
 impl Talk {
     /// The command that runs `marked` as the other user.

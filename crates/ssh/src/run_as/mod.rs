@@ -16,7 +16,8 @@ pub(super) use shell::LoginShell;
 pub(super) use terminal::Terminal;
 
 use super::files::random_name;
-use super::{RunAs, RunAsMethod, TransportError, quote};
+use super::{RunAs, RunAsMethod, TransportError};
+use rrecover_base::quote;
 
 /// A script as it is sent, and the talk to expect before it starts.
 #[derive(Debug)]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::redact::Secret;
+use rrecover_base::redact::Secret;
 
 fn root(method: RunAsMethod, password: Option<&str>) -> RunAs {
     RunAs { method, password: password.map(Secret::new), ..RunAs::default() }

@@ -1,8 +1,8 @@
 //! Resolves the jump hosts on the route to an sshd, however they are configured.
 
 use super::{Defaults, Endpoint, Jump};
-use crate::error::Problem;
 use crate::ssh_config::{CommandLine, Directive, Options, SshConfig, shell_words};
+use rrecover_base::error::Problem;
 use std::path::PathBuf;
 use std::sync::Arc;
 

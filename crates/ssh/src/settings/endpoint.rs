@@ -4,8 +4,8 @@ use super::{
     Algorithms, Credentials, Defaults, Endpoint, HostKeyPolicy, KEEPALIVE_EVERY, KEEPALIVES, Line,
     Method, Trust,
 };
-use crate::error::Problem;
 use crate::ssh_config::Options;
+use rrecover_base::error::Problem;
 use std::path::PathBuf;
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! Variables override the command line, as in Ansible. `vars` builds the command line that Ansible would pass to `ssh`,
 //! `bastion_route` follows the jump hosts, and `endpoint` reads the options for one sshd. No host is contacted here: every
-//! mistake is reported as a [`Problem`](crate::error::Problem) before the first packet.
+//! mistake is reported as a [`Problem`](rrecover_base::error::Problem) before the first packet.
 
 mod bastion_route;
 mod endpoint;
@@ -16,8 +16,7 @@ pub use super::ssh_config::{Options, SshConfig};
 use super::RunAs;
 use super::connection::RunAsMethod;
 use super::ssh_config::Home;
-use crate::error::Problems;
-use crate::redact::Secret;
+use rrecover_base::redact::Secret;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -294,12 +293,6 @@ impl Defaults {
             own_known_hosts: state.map(|it| it.join("known_hosts")),
             ..Self::default()
         }
-    }
-
-    /// The same as a result.
-    #[deprecated(note = "it is `of_environment`, which never fails")]
-    pub fn from_environment() -> Result<Self, Problems> {
-        Ok(Self::of_environment())
     }
 
     fn home(&self) -> Home {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::error::Problem;
+use rrecover_base::error::Problem;
 use serde_json::{Map, Value, json};
 
 fn defaults() -> Defaults {

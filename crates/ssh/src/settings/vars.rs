@@ -1,10 +1,10 @@
 //! Converts a host's variables into a [`Target`].
 
 use super::{Defaults, HostKeyPolicy, Route, Target};
-use crate::error::Problem;
-use crate::redact::Secret;
 use crate::ssh_config::{CommandLine, Directive, shell_words};
 use crate::{RunAs, RunAsMethod};
+use rrecover_base::error::Problem;
+use rrecover_base::redact::Secret;
 use serde_json::{Map, Value};
 
 /// The names of one setting. The last one that is set wins, as in Ansible.

@@ -1,6 +1,6 @@
 //! Loads key files. Each is read, and its passphrase requested, only once per run for all hosts.
 
-use crate::redact::Secret;
+use rrecover_base::redact::Secret;
 use russh::keys::ssh_key::PrivateKey as OpenSshKey;
 use russh::keys::{
     Certificate, PrivateKey, PublicKey, decode_secret_key, load_openssh_certificate,

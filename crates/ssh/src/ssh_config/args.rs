@@ -4,7 +4,7 @@
 
 use super::file::Directive;
 use super::words;
-use crate::error::Problem;
+use rrecover_base::error::Problem;
 
 /// Letters that take no value and change nothing here: verbosity, terminals, X11, compression.
 const UNNEEDED: &str = "CqTtxXYvnykK";

@@ -1,8 +1,8 @@
 //! Parses and evaluates `Match` lines.
 
 use super::words;
-use crate::error::{Location, Problem};
 use crate::pattern;
+use rrecover_base::error::{Location, Problem};
 
 /// One condition of a `Match` line; all of them have to hold.
 #[derive(Debug, Clone)]

@@ -4,10 +4,10 @@ use super::criteria::{self, Criterion};
 use super::keywords::{self, Keyword, Takes};
 use super::paths::Home;
 use super::words;
-use crate::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use crate::pattern;
-use crate::text;
 use glob::MatchOptions;
+use rrecover_base::error::{Location, Problem, Problems, did_you_mean, near_matches};
+use rrecover_base::text;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 

@@ -18,8 +18,8 @@ pub use options::Options;
 pub(super) use paths::Home;
 pub(super) use words::shell_words;
 
-use crate::error::{Problem, Problems};
 use file::{Line, Origin};
+use rrecover_base::error::{Problem, Problems};
 use std::path::{Path, PathBuf};
 
 /// The files of one kind of call of `ssh`: with or without `-F`.

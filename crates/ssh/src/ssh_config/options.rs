@@ -4,10 +4,10 @@ use super::criteria::{self, Subject};
 use super::file::{Directive, Line};
 use super::keywords::{self, Meaning};
 use super::paths::{Home, Tokens, fill, fill_environment};
-use crate::error::{Location, Problem};
 use crate::jump_list::Jump;
 use crate::pattern;
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem};
 use std::path::PathBuf;
 
 /// The two ways to say what leads to a host; the first of either kind wins.

@@ -3,11 +3,12 @@
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
 use crate::host_script::{HostScript, given};
+use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kube_layout::kube_layout;
 use rrecover_clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use rrecover_model::url::is_local;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::{Map, Value, json};
 
 /// Seconds to wait for the proxy to start. Its image may have to be pulled first.

@@ -2,7 +2,8 @@
 
 use crate::host_script::HostScript;
 use crate::{Context, ModuleError};
-use rrecover_ssh::{Sink, compression_pays, quote};
+use rrecover_base::quote;
+use rrecover_ssh::{Sink, compression_pays};
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};

@@ -9,13 +9,14 @@ use crate::host_script::{HostScript, given, run_directory, text_or};
 use crate::{Args, Context, ModuleError, Outcome, SYNC_DISKS, ca_key};
 use futures_util::future::{join_all, try_join_all};
 use indexmap::IndexMap;
+use rrecover_base::quote;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
 use rrecover_clients::signer::Signer;
 use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::layout::{Layout, parent};
 use rrecover_model::script::CA;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 
 /// The default subject alternative names, as in Kubespray's `etcd_cert_alt_names`.
 const ALT_NAMES: [&str; 4] =

@@ -21,7 +21,6 @@ const RECENT: Duration = Duration::from_secs(4);
 static PROBED: Mutex<Option<Instant>> = Mutex::new(None);
 
 /// Records the result of a probe that has just ended, which can spare the check its wait.
-#[doc(hidden)] // internal
 pub fn note_probe(is_leaderless: bool) {
     *PROBED.lock().unwrap_or_else(PoisonError::into_inner) = is_leaderless.then(Instant::now);
 }

@@ -4,8 +4,9 @@
 //! index. The tail holds Secrets, so it stays in memory; only a new commit record is sent back to the host.
 
 use crate::host_script::HostScript;
+use rrecover_base::quote;
 use rrecover_formats::wal::{self, Commit, MAX_BYTES, Tail};
-use rrecover_ssh::{Output, files, quote};
+use rrecover_ssh::{Output, files};
 
 const SEGMENT: &str = include_str!("segment.sh");
 

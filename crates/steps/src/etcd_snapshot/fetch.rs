@@ -3,8 +3,9 @@
 
 use crate::{Context, ModuleError};
 use bytes::Bytes;
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::{Digests, PassingDigest};
-use rrecover_ssh::{Sink, files, quote};
+use rrecover_ssh::{Sink, files};
 use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use tempfile::NamedTempFile;

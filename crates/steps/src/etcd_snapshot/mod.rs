@@ -24,13 +24,14 @@ use super::etcd_service::SERVICE;
 use super::host_script::{HostScript, given, path_or, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::data_dir::{self, is_in_place};
 use rrecover_clients::etcdctl::{self, Etcdctl, LISTENER};
 use rrecover_clients::file_error;
 use rrecover_formats::log;
 use rrecover_model::distribution::kubespray::defaults;
 use rrecover_ssh::files::{self, Place, SHA256};
-use rrecover_ssh::{Input, Output, quote};
+use rrecover_ssh::{Input, Output};
 use std::path::PathBuf;
 use verify::{Verified, local_digests};
 

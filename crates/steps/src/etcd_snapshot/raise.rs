@@ -3,9 +3,9 @@
 use super::Task;
 use super::verify::local_digests;
 use crate::ModuleError;
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::Digests;
 use rrecover_salvage::etcd::raise_revision;
-use rrecover_ssh::quote;
 use std::io;
 use std::path::Path;
 use tempfile::NamedTempFile;

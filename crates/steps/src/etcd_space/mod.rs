@@ -8,10 +8,11 @@ mod tests;
 
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_base::units::mebibytes;
 use rrecover_clients::etcdctl::{self, Answer, Etcdctl, View, label};
 use rrecover_model::status::{Alarm, MemberView};
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::json;
 use std::time::Duration;
 

@@ -18,11 +18,12 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use crate::container_images::ContainerImages;
 use crate::restore_files::RUNTIME;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
 use rrecover_model::decision::{RepairAction, Source};
 use rrecover_model::kube::last_ran::digest;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::{Value, json};
 
 pub(super) struct HostRepair;

@@ -23,12 +23,13 @@ use adapt::{Identity, adapted};
 use async_trait::async_trait;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use packages::Packages;
+use rrecover_base::quote;
 use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
 use rrecover_model::kube::translation::Translation;
 use rrecover_model::layout::KubeLayout;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use sha2::{Digest as _, Sha256};
 use survey::{Looked, Survey};
 

@@ -7,10 +7,11 @@ use super::survey::{Looked, Survey};
 use crate::host_script::HostScript;
 use crate::peer_copy::{Seen, place};
 use crate::{Args, Context, ModuleError, Outcome};
+use rrecover_base::quote;
 use rrecover_clients::file_error;
 use rrecover_model::script::PREAMBLE;
 use rrecover_probe::SAVED_PARTS;
-use rrecover_ssh::{Input, files, quote};
+use rrecover_ssh::{Input, files};
 use std::io::{self, Read as _};
 use std::path::{Component, Path, PathBuf};
 

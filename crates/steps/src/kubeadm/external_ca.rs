@@ -12,11 +12,12 @@ use crate::kube_csr::Request;
 use crate::peer_copy::{carry, directories, look};
 use crate::{Args, Context, ModuleError, Outcome, ca_key};
 use indexmap::IndexMap;
+use rrecover_base::quote;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::signer::Signer;
 use rrecover_model::kube::ca_key::CaKey;
 use rrecover_model::url::bracketed;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 
 /// How many days a certificate is valid, as with kubeadm.
 const DAYS: u64 = 365;

@@ -13,9 +13,10 @@ mod wanted;
 use super::host_script::{HostScript, absolute, given, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::Value;
 use wanted::WantedConfig;
 

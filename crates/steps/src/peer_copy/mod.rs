@@ -10,9 +10,10 @@ use super::host_script::{HostScript, absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use futures_util::future::join_all;
+use rrecover_base::quote;
 use rrecover_clients::{RELABEL, file_error};
+use rrecover_ssh::Input;
 use rrecover_ssh::files::{self, Place, SHA256};
-use rrecover_ssh::{Input, quote};
 use serde_json::Value;
 use std::collections::BTreeSet;
 

@@ -6,13 +6,14 @@ use super::host_repair::HostRepair;
 use super::host_script::{HostScript, absolute, given};
 use super::static_pod::container_script;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use rrecover_base::quote;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_model::distribution::Distribution;
 use rrecover_model::script::PREAMBLE;
 use rrecover_model::status::SalvageMarks;
 use rrecover_probe::server_layout;
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::{Value, json};
 
 pub(super) struct Salvage;

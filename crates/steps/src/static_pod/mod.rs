@@ -17,10 +17,11 @@ use super::args::{whole_number, wrong};
 use super::host_script::{HostScript, absolute, given, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_model::layout::{KubeLayout, parent};
-use rrecover_ssh::{Input, quote};
+use rrecover_ssh::Input;
 use serde_json::Value;
 
 pub(super) struct StaticPod;

@@ -259,9 +259,8 @@ pub(super) fn is_ours(host: &Host<'_>) -> bool {
     let is_unfinished = host.node().is_some_and(|node| node.kube.joining || node.kube.rebuilding);
     let is_drained = host.wanted.is_some_and(|it| !it.control_plane)
         && host.object().is_some_and(|it| it.unschedulable);
-    let declared = wanted.distribution.as_deref().and_then(Distribution::named);
     let found = host.status.and_then(|it| it.etcd.as_ref()).and_then(Distribution::recognized);
-    declared.or(found).is_none() && !is_marked && !is_unfinished && !is_drained
+    wanted.distribution.or(found).is_none() && !is_marked && !is_unfinished && !is_drained
 }
 
 /// Whether a running kubelet would start etcd on this host.

@@ -240,7 +240,6 @@ fn has_damaged_data(node: &Node<'_>, pod: Pod, own: &PodManifest) -> bool {
 impl ClusterStatus {
     /// Whether a host has lost a binary or containerd's database, or cannot get the image of a static pod or
     /// of etcd.
-    #[doc(hidden)] // internal
     pub fn lacks_programs(&self) -> bool {
         let of_etcd = self.hosts.values().filter_map(|host| Some(&*host.etcd.as_ref()?.facts));
         let mut facts =

@@ -121,7 +121,7 @@ fn host(name: &str, role: Role) -> Host {
     };
     let etcd = EtcdHost {
         deployment: Some(Deployment::Host),
-        profile: None,
+        distribution: None,
         unit: Unit::Active,
         enabled: true,
         running_for: Some(3600),
@@ -207,9 +207,9 @@ impl Lab {
     }
 
     /// Laid out so on every host, by another installer where one is named.
-    pub(super) fn laid_out(mut self, profile: Option<&str>, deployment: Deployment) -> Self {
+    pub(super) fn laid_out(mut self, distribution: Option<&str>, deployment: Deployment) -> Self {
         for etcd in self.hosts.iter_mut().filter_map(|host| host.status.etcd.as_mut()) {
-            (etcd.profile, etcd.deployment) = (profile.map(Into::into), Some(deployment));
+            (etcd.distribution, etcd.deployment) = (distribution.map(Into::into), Some(deployment));
         }
         self
     }

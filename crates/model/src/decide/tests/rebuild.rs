@@ -281,7 +281,7 @@ fn etcd_on_hosts_of_its_own_gets_one_of_them_back() {
 fn on_openshift_3_each_new_host_that_the_backup_has_becomes_what_it_was() {
     let mut case = lost();
     (case.wanted.nodes, case.wanted.others) = (Vec::new(), case.wanted.nodes.clone());
-    case.wanted.openshift3 = true;
+    case.wanted.distribution = Some(crate::distribution::Distribution::Okd3);
     case.wanted.backup = Some(backup(&["node1", "node3", "worker1"]));
     let made = |case: &Case| -> Vec<String> {
         case.decided().rebuild.into_iter().map(|one| one.host).collect()

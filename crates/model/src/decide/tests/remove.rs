@@ -128,7 +128,7 @@ fn nobody_is_taken_for_deleted_while_no_api_server_lists_nodes() {
 #[test]
 fn nodes_of_openshift_3_are_stopped_and_keep_their_files() {
     let mut case = leave(&three(), &["worker1"]);
-    case.wanted.openshift3 = true;
+    case.wanted.distribution = Some(crate::distribution::Distribution::Okd3);
     let kube = case.decided().kube.unwrap();
     assert_eq!(kube.stop, ["worker1"]);
     assert!(kube.reset.is_empty() && kube.control_plane.is_empty(), "nothing is kubeadm's");

@@ -53,7 +53,7 @@ fn each_member_is_judged_by_what_was_seen() {
 fn settings_that_openshift_ansible_would_change_are_named() {
     let next = |state: &str, token: &str| {
         let mut lab = three();
-        lab.wanted.distribution = Some("okd3".into());
+        lab.wanted.distribution = Some(crate::distribution::Distribution::Okd3);
         lab.wanted.initial_cluster = Some([state.into(), token.into()]);
         diagnosis(&lab).next
     };

@@ -302,7 +302,6 @@ impl KubeLayout {
     }
 
     /// Returns `POD URL` for each probe whose failure makes the kubelet kill a static pod.
-    #[doc(hidden)] // internal
     pub fn pod_probes(&self) -> Vec<String> {
         let specs = self.read_pods().iter().filter_map(|pod| pod.spec.as_ref());
         specs.flat_map(|it| it.probes().map(|url| format!("{} {url}", it.name()))).collect()

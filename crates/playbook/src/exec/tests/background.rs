@@ -1,7 +1,7 @@
 //! Tests `async` with a real local `sh`.
 
 use super::*;
-use crate::transport::LocalConnection;
+use rrecover_ssh::LocalConnection;
 use std::time::{Duration, Instant};
 
 fn bench() -> Bench {

@@ -1,5 +1,5 @@
 use super::*;
-use crate::error::Kind;
+use rrecover_base::error::Kind;
 
 #[tokio::test]
 async fn a_task_ends_everywhere_before_the_next_one_begins() {
@@ -137,7 +137,7 @@ async fn no_more_hosts_work_at_once_than_forks_allow() {
         fn host(&self) -> &'static str {
             "any"
         }
-        async fn run(&self, _: crate::transport::Command) -> Result<Output, TransportError> {
+        async fn run(&self, _: rrecover_ssh::Command) -> Result<Output, TransportError> {
             {
                 let mut now = self.0.lock().unwrap();
                 now.0 += 1;
@@ -151,7 +151,7 @@ async fn no_more_hosts_work_at_once_than_forks_allow() {
             &self,
             _: &str,
             _: u16,
-        ) -> Result<crate::transport::BoxStream, TransportError> {
+        ) -> Result<rrecover_ssh::BoxStream, TransportError> {
             Err(off("any"))
         }
     }

@@ -1,5 +1,5 @@
 use super::*;
-use crate::transport::RunAsMethod::{Doas, Sudo};
+use rrecover_ssh::RunAsMethod::{Doas, Sudo};
 
 #[tokio::test]
 async fn registered_results_facts_and_extra_variables_win_in_ansibles_order() {

@@ -1,6 +1,6 @@
 use super::*;
 use crate::exec::lock::{Holder, Lock, LockError};
-use crate::transport::{BoxStream, Command, Input, LocalConnection};
+use rrecover_ssh::{BoxStream, Command, Input, LocalConnection};
 use std::path::PathBuf;
 
 /// A host whose `/var/lib/rrecover` is a directory of the test. Scripts on `late` get no input, as if their run

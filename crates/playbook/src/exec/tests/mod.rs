@@ -12,18 +12,18 @@ mod safety;
 mod site;
 
 use super::*;
-use crate::error::Location;
 use crate::event::{Event, HostResult, Status};
 use crate::plan::{
     Loop, Plan, PlannedHost, PlannedPlay, PlannedStep, PlannedTask, Play, PlayHosts, Settled, Task,
     Templated, Text,
 };
 use crate::playbook::LoopKind;
-use crate::redact::Redactor;
 use crate::template::Scope;
-use crate::transport::fake::FakeConnection;
-use crate::transport::{Connection, Output, RunAs, TransportError};
 use async_trait::async_trait;
+use rrecover_base::error::Location;
+use rrecover_base::redact::Redactor;
+use rrecover_ssh::fake::FakeConnection;
+use rrecover_ssh::{Connection, Output, RunAs, TransportError};
 use serde_json::{Map, Value, json};
 use std::collections::HashMap;
 use std::path::Path;

@@ -1,8 +1,8 @@
 use super::*;
-use crate::error::Kind;
 use crate::journal::{Invocation, Journal, Replica, State};
-use crate::redact::Secret;
-use crate::transport::{BoxStream, Command};
+use rrecover_base::error::Kind;
+use rrecover_base::redact::Secret;
+use rrecover_ssh::{BoxStream, Command};
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

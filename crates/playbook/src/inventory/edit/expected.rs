@@ -1,9 +1,9 @@
 //! Computes the inventory that an edit should produce, and compares the edited inventory with it.
 
 use super::{Step, typed};
-use crate::error::Problem;
 use crate::inventory::tree::{Group, Host, Tree};
 use crate::inventory::{Inventory, Variables, value};
+use rrecover_base::error::Problem;
 use serde_json::Value;
 use std::collections::BTreeMap;
 

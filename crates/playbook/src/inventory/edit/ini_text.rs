@@ -2,10 +2,10 @@
 
 use super::lines::Lines;
 use super::{in_range, is_range_with};
-use crate::error::{Location, Problem};
 use crate::inventory::tree::UNGROUPED;
 use crate::inventory::{address, ini, words};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem};
 
 /// The hosts' lines of one `[group]`, counted from 0; the header is not one of them.
 struct Section {

@@ -13,8 +13,8 @@ mod yaml_lines;
 
 use super::load::{FileKind, InventoryFile};
 use super::{Inventory, Sources, Variable, literal, range};
-use crate::error::{Location, Problem, Problems};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem, Problems};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 

@@ -1,9 +1,9 @@
 //! Breaks an inventory edit down into steps.
 
-use crate::error::{Problem, did_you_mean, near_matches};
 use crate::inventory::tree::{ALL, UNGROUPED};
 use crate::inventory::{Inventory, ini};
 use indexmap::{IndexMap, IndexSet};
+use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use serde_json::Value;
 
 /// One step of an edit.

@@ -1,8 +1,8 @@
 //! Writes an edited file atomically.
 
 use super::Change;
-use crate::error::Problem;
-use crate::text;
+use rrecover_base::error::Problem;
+use rrecover_base::text;
 use std::io::{self, Write};
 use std::path::Path;
 

@@ -2,10 +2,10 @@
 
 use super::lines::Lines;
 use super::{in_range, is_range_with, typed};
-use crate::error::{Location, Problem};
 use crate::inventory::{address, yaml_text};
-use crate::yaml::{self, Node, NodeKind};
 use indexmap::IndexMap;
+use rrecover_base::error::{Location, Problem};
+use rrecover_base::yaml::{self, Node, NodeKind};
 use serde_json::Value;
 
 /// How deep a line is indented below its parent where nothing shows it.

@@ -7,8 +7,8 @@ mod wanted;
 use super::host_script::HostScript;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use wanted::{Compare, Spec, WantedPackages};
 
 /// The module.

@@ -2,7 +2,7 @@
 
 use super::super::args::whole_number;
 use super::super::{Args, ModuleError, Parameter, paths};
-use crate::transport::quote;
+use rrecover_base::quote;
 
 pub(super) const PARAMETERS: &[Parameter] = &[
     Parameter::optional("package").or(&["name", "pkg"]),

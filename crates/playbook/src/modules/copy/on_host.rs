@@ -5,7 +5,7 @@ use super::super::look::{self, Entry, Look, Seen};
 use super::super::mode::{Base, Mode};
 use super::super::write::{self, Target, with_entry};
 use super::super::{Args, Context, ModuleError, Outcome, paths, validate};
-use crate::transport::quote;
+use rrecover_base::quote;
 use serde_json::Value;
 
 /// Copies what is at `src` on the host.

@@ -8,7 +8,8 @@ use super::super::template::local_mode;
 use super::super::write::{self, Target, make_directories};
 use super::super::{Args, Context, ModuleError, Outcome};
 use super::walk::Tree;
-use crate::transport::{Input, quote};
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 use serde_json::Value;
 use std::path::Path;
 

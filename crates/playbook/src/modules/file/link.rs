@@ -4,7 +4,7 @@ use super::super::attributes::WantedAttributes;
 use super::super::look::{Entry, Look, Seen, look};
 use super::super::{Context, ModuleError, Outcome};
 use super::{Step, Task};
-use crate::transport::quote;
+use rrecover_base::quote;
 use serde_json::{Value, json};
 
 fn fail(msg: String) -> Result<Outcome, ModuleError> {

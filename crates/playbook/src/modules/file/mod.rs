@@ -10,8 +10,8 @@ use super::look::{self, Entry, Look, Seen, look};
 use super::mode::Base;
 use super::write::{make_directories, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, diff, paths};
-use crate::transport::quote;
 use async_trait::async_trait;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 use times::Times;
 

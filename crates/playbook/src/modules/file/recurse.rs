@@ -4,7 +4,7 @@ use super::super::look::Seen;
 use super::super::mode::{Base, Mode};
 use super::super::{Context, ModuleError};
 use super::{Step, Task};
-use crate::transport::quote;
+use rrecover_base::quote;
 
 /// What has to be changed. As in Ansible, with `follow` what links lead to is part of it.
 pub(super) async fn step(context: &Context, task: &Task, seen: &Seen) -> Result<Step, ModuleError> {

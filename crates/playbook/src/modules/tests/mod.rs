@@ -11,7 +11,7 @@ mod trees;
 mod uploads;
 
 use super::*;
-use crate::transport::{BoxStream, Connection, Input, Output, RunAs, TransportError};
+use rrecover_ssh::{BoxStream, Connection, Input, Output, RunAs, TransportError};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Stdio;
@@ -33,7 +33,7 @@ impl Connection for LocalShell {
         "here"
     }
 
-    async fn run(&self, command: crate::transport::Command) -> Result<Output, TransportError> {
+    async fn run(&self, command: rrecover_ssh::Command) -> Result<Output, TransportError> {
         self.sent.lock().unwrap().push(command.script.clone());
         let broken = |error: std::io::Error| TransportError::Local {
             what: "sh".to_owned(),
@@ -59,12 +59,12 @@ impl Connection for LocalShell {
         let (_, output) = tokio::join!(feed, child.wait_with_output());
         let output = output.map_err(broken)?;
         let captured = match command.stdout {
-            crate::transport::Sink::Capture => output.stdout,
-            crate::transport::Sink::File(path) => {
+            rrecover_ssh::Sink::Capture => output.stdout,
+            rrecover_ssh::Sink::File(path) => {
                 std::fs::write(path, &output.stdout).map_err(broken)?;
                 Vec::new()
             }
-            crate::transport::Sink::Pieces(sender) => {
+            rrecover_ssh::Sink::Pieces(sender) => {
                 sender.send(output.stdout.into()).await.unwrap();
                 Vec::new()
             }

@@ -5,8 +5,9 @@ use super::attributes::{ATTRIBUTES, WantedAttributes};
 use super::look::{self, Entry, Look};
 use super::write::with_entry;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths, source};
-use crate::transport::{Input, Output, quote};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_ssh::{Input, Output};
 use serde_json::json;
 
 /// The module.

@@ -4,7 +4,7 @@ use super::super::ModuleError;
 use super::super::account_lines::{GroupLine, UserLine};
 use super::super::seen::Seen;
 use super::wanted::WantedUser;
-use crate::transport::quote;
+use rrecover_base::quote;
 
 /// The account as it is.
 #[expect(clippy::struct_excessive_bools, reason = "each is a thing that was found or not")]

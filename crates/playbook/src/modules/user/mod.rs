@@ -10,9 +10,10 @@ use super::account_lines::{FUNCTIONS, UserLine};
 use super::host_script::HostScript;
 use super::seen::Seen;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use crate::transport::{Input, quote};
 use async_trait::async_trait;
 use commands::{Found, commands};
+use rrecover_base::quote;
+use rrecover_ssh::Input;
 use wanted::{Key, WantedUser};
 
 /// The module.

@@ -5,7 +5,7 @@ mod play;
 mod prompt;
 mod task;
 
-use crate::error::Location;
+use rrecover_base::error::Location;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

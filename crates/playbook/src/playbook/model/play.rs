@@ -1,9 +1,9 @@
 //! Defines a play and its steps.
 
 use super::{Keywords, Prompt, Task, Templated, Text};
-use crate::error::Location;
 use crate::playbook::catalog::{Ansible, LoadedWith};
 use crate::playbook::role::{Role, role_names};
+use rrecover_base::error::Location;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -1,6 +1,6 @@
 //! Defines an entry of `vars_prompt`.
 
-use crate::error::Location;
+use rrecover_base::error::Location;
 use serde_json::Value;
 
 /// A question to the operator: an entry of `vars_prompt`.

@@ -1,9 +1,9 @@
 //! Defines a task and its loop.
 
 use super::{Keywords, Templated, Text};
-use crate::error::Location;
 use crate::playbook::include::Include;
 use crate::playbook::role::Role;
+use rrecover_base::error::Location;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 use std::path::PathBuf;

@@ -61,7 +61,7 @@ pub(super) fn no_attribute(holder: &Value, attribute: &Value) -> TemplateError {
     } else {
         Vec::new()
     };
-    let near = crate::error::near_matches(&name, known.iter().map(String::as_str));
+    let near = rrecover_base::error::near_matches(&name, known.iter().map(String::as_str));
     let template = format!("attribute `{name}`");
     TemplateError::Undefined { name, template, chain: Vec::new(), near }
 }

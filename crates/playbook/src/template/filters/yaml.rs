@@ -3,8 +3,8 @@
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::lazy::{data, to_json};
 use crate::template::value::{list, none, refuse};
-use crate::yaml::{Layout, parse, write};
 use minijinja::{Error, Value};
+use rrecover_base::yaml::{Layout, parse, write};
 
 pub(super) const FILTERS: &[Plugin] = &[
     plugin("from_yaml", &[], |call| {

@@ -178,7 +178,7 @@ impl Lookup {
             return Err(carry(TemplateError::Unknown {
                 what: "argument",
                 name: format!("{name}` of lookup `{}", self.name),
-                near: crate::error::near_matches(name, self.options.iter().copied()),
+                near: rrecover_base::error::near_matches(name, self.options.iter().copied()),
             }));
         }
         if asked.scope.is_planned() && LATER.contains(&self.name) {

@@ -60,7 +60,7 @@ impl Lab {
         self.with(name, |old| {
             let (mut new, seen) = (host(name, old.role), old.status.etcd.clone().unwrap());
             if let Some(etcd) = &mut new.status.etcd {
-                (etcd.deployment, etcd.profile) = (seen.deployment, seen.profile.clone());
+                (etcd.deployment, etcd.distribution) = (seen.deployment, seen.distribution.clone());
             }
             (old.etcd, old.status) = (new.etcd, new.status);
             change(old);
