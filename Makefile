@@ -32,7 +32,7 @@ test-kube: setup
 
 # Accepts changed decisions, plans, help texts and the reference of playbooks; review them with `git diff`.
 snapshots:
-	INSTA_UPDATE=always cargo test --locked --lib --test decisions --test playbooks --test cli
+	INSTA_UPDATE=always cargo test --locked --lib --bins --test decisions --test playbooks --test cli
 
 # Records their input again in real labs, or some of it: `ONLY='okd3 rke1'`.
 recordings: setup
@@ -99,7 +99,7 @@ test-dist:
 lint: setup
 	cargo fmt --check
 	cargo clippy --locked --all-targets --features test-hosts -- -D warnings
-	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --lib --no-deps --document-private-items
+	RUSTDOCFLAGS='-D warnings -A rustdoc::private-intra-doc-links' cargo doc --locked --no-deps --document-private-items
 	git ls-files -z '*.sh' | xargs -0 shellcheck --shell=sh
 	shellcheck .ci/run
 	./tools/run-tool.sh actionlint

@@ -1,8 +1,10 @@
 //! The `rrecover` binary.
 
+mod cli;
+
 use std::process::ExitCode;
 
-/// The version, and the commit if git knows it. It is read here so that a commit does not rebuild the library.
+/// The version, and the commit if git knows it.
 const VERSION: &str = git_version::git_version!(
     args = ["--always", "--exclude=*", "--dirty=-modified"],
     prefix = concat!(env!("CARGO_PKG_VERSION"), " ("),
@@ -11,5 +13,5 @@ const VERSION: &str = git_version::git_version!(
 );
 
 fn main() -> ExitCode {
-    rrecover::cli::main(VERSION)
+    cli::main(VERSION)
 }

@@ -144,7 +144,7 @@ def tier(test: str) -> str:
 
 def build(targets: list[str]) -> dict[str, str]:
     """Compiles these test binaries, or all, and returns their paths by name. Exits if that fails."""
-    chosen = [f"--test={name}" for name in targets] or ["--lib", "--test=*"]
+    chosen = [f"--test={name}" for name in targets] or ["--lib", "--bins", "--test=*"]
     command = ["cargo", "test", *CARGO, "--no-run", *chosen, "--message-format=json-render-diagnostics"]
     built = subprocess.run(command, stdout=subprocess.PIPE, check=False, timeout=DEADLINE)
     if built.returncode != 0:

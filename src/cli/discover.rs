@@ -1,16 +1,16 @@
 //! `rrecover inventory discover`: writes a cluster's inventory from what its hosts know, starting at one of them.
 
 use super::files;
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, TargetOptions};
+use crate::cli::screen::Screen;
+use crate::cli::typed;
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
 use rrecover_model::discovered::Discovered;
-use rrecover_options::shared::{OutputForm, TargetOptions};
-use rrecover_options::typed;
 use rrecover_playbook::journal::clean_variables;
 use rrecover_probe::{self as probe, LookError, ProbeHost};
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::{Session, logged_members};
 use rrecover_ssh::Pool;
 use serde_json::{Map, Value, json};
@@ -34,7 +34,7 @@ pub(super) struct DiscoverArgs {
 /// Returns the inventory, or nothing if it was written to a file. What could not be found goes to stderr.
 pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
     let target = args.target()?;
-    let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
+    let mut session = Opening::of(&target)?.session(&target, Vec::new())?;
     session.for_recovery();
     let name = session.inventory.hosts().next().unwrap_or_default().to_owned();
     let host = ProbeHost {
@@ -95,7 +95,9 @@ pub(super) async fn run(args: &DiscoverArgs) -> Result<String, Failure> {
 async fn read(pool: &Pool, host: ProbeHost) -> Result<Discovered, LookError> {
     let connection = pool.connect(&host.name).await?;
     let run_as = pool.run_as(&host.name);
-    let of_log = async |etcd: &_| logged_members(connection.clone(), run_as.clone(), etcd).await;
+    let screen = Screen::new(OutputForm::Human, 0);
+    let of_log =
+        async |etcd: &_| logged_members(connection.clone(), run_as.clone(), &screen, etcd).await;
     Box::pin(probe::discover(connection.clone(), run_as.clone(), &host, of_log)).await
 }
 

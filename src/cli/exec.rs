@@ -1,13 +1,13 @@
 //! `rrecover exec`: runs one module on the matching hosts, like `ansible PATTERN -m MODULE -a ARGS`.
 
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, Selection, TargetOptions};
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
-use rrecover_options::shared::{OutputForm, Selection, TargetOptions};
 use rrecover_playbook::{plan, playbook};
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
-use rrecover_recovery::{Run, RunOptions};
+use rrecover_recovery::RunOptions;
 use serde_json::json;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ const SOURCE: &str = "<command line>";
 
 /// The arguments of `rrecover exec`.
 #[derive(Debug, Args)]
-pub struct ExecArgs {
+pub(crate) struct ExecArgs {
     /// Hosts, groups or a pattern, such as `etcd:&kube_control_plane` or `kube_node[0]`.
     pattern: String,
     /// The module to run.
@@ -46,7 +46,7 @@ pub struct ExecArgs {
 }
 
 /// Runs the module and exits as a play would.
-pub async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
+pub(crate) async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
     let arguments = args.args.clone().unwrap_or_else(|| args.words.join(" "));
     if arguments.trim().is_empty() && ["shell", "command"].contains(&args.module.as_str()) {
         let example = format!("`rrecover exec {} -- uptime`", quote(&args.pattern));
@@ -66,7 +66,7 @@ pub async fn run(args: ExecArgs) -> Result<ExitCode, Failure> {
         Selection { limit: args.limit, ..Selection::of(format!("exec {}", args.module)) };
     let options = RunOptions { check: args.check, diff: args.diff, ..RunOptions::default() };
     let screen = Arc::new(Screen::of_results(args.output));
-    let mut run = Run::new(opening, vec![playbook], &args.target, &selection, options, screen)?;
+    let mut run = opening.run(vec![playbook], &args.target, &selection, options, screen)?;
     run.session.becomes_once = false;
     // A typed pattern must match, whereas a playbook's `hosts` may name a missing group.
     if !plan::is_local(&args.pattern) {

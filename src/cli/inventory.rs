@@ -2,21 +2,21 @@
 
 use super::discover::DiscoverArgs;
 use super::inventory_change::Change;
+use crate::cli::configuration::Configuration;
+use crate::cli::opening::explain_gaps;
 use rrecover_base::error::{Failure, Problem};
 use rrecover_base::redact::Redactor;
-use rrecover_options::configuration::Configuration;
 use rrecover_playbook::inventory::{Inventory, to_json, to_yaml};
-use rrecover_recovery::opening::explain_gaps;
 use std::path::PathBuf;
 
-pub use rrecover_options::sources::SourceArgs;
+pub(crate) use crate::cli::options::sources::SourceArgs;
 
 /// Show, change or discover the inventory
 #[derive(Debug, Clone, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
 #[command(args_conflicts_with_subcommands = true, subcommand_negates_reqs = true)]
 #[group(id = "inventory-action")]
-pub struct Args {
+pub(crate) struct Args {
     /// Inventory and variables.
     #[command(flatten)]
     pub sources: SourceArgs,
@@ -64,7 +64,7 @@ impl Args {
 }
 
 /// Gives what goes to stdout.
-pub fn run(args: &Args) -> Result<String, Failure> {
+pub(crate) fn run(args: &Args) -> Result<String, Failure> {
     if let Some(Command::Change(wanted)) = &args.command {
         return wanted.run();
     }

@@ -1,19 +1,19 @@
 //! `rrecover inventory mark-broken|unmark|add|remove`: edits the inventory's files and shows the diff.
 
+use crate::cli::configuration::Configuration;
+use crate::cli::options::sources::SourceArgs;
+use crate::cli::typed;
 use rrecover_base::error::Failure;
 use rrecover_base::redact::Redactor;
 use rrecover_model::groups::CONTROL_PLANE;
-use rrecover_options::configuration::Configuration;
-use rrecover_options::sources::SourceArgs;
-use rrecover_options::typed;
 use rrecover_playbook::inventory::Inventory;
 use similar::{ChangeTag, TextDiff};
 
-pub use rrecover_inventory::Edit;
+pub(crate) use rrecover_inventory::Edit;
 
 /// Changes to the inventory's own files, which keep every other byte as it is.
 #[derive(Debug, Clone, clap::Subcommand)]
-pub enum Change {
+pub(crate) enum Change {
     /// Mark an etcd or control-plane host as broken: the next recovery rebuilds or removes it
     MarkBroken(HostArgs),
     /// Unmark a host that is marked as broken
@@ -43,7 +43,7 @@ pub enum Change {
 
 /// Which host, in which inventory.
 #[derive(Debug, Clone, clap::Args)]
-pub struct HostArgs {
+pub(crate) struct HostArgs {
     /// The host's name in the inventory
     #[arg(value_name = "HOST")]
     host: String,

@@ -10,13 +10,13 @@ use std::process::{Command, Stdio};
 
 /// The arguments of `rrecover completions`.
 #[derive(Debug, Args)]
-pub struct CompletionsArgs {
+pub(crate) struct CompletionsArgs {
     /// The shell.
     shell: clap_complete::Shell,
 }
 
 /// The completion script.
-pub fn completions(args: &CompletionsArgs, command: &mut clap::Command) -> String {
+pub(crate) fn completions(args: &CompletionsArgs, command: &mut clap::Command) -> String {
     if let Some(script) = completion::script(args.shell) {
         return script.to_owned();
     }
@@ -27,7 +27,7 @@ pub fn completions(args: &CompletionsArgs, command: &mut clap::Command) -> Strin
 
 /// The arguments of `rrecover man`.
 #[derive(Debug, Default, Args)]
-pub struct ManArgs {
+pub(crate) struct ManArgs {
     /// A command or a built-in playbook, such as `backup create` or `remove-node` [default: rrecover itself].
     command: Vec<String>,
     /// Write all pages into this directory instead, such as `/usr/local/share/man/man1`.
@@ -35,18 +35,13 @@ pub struct ManArgs {
     install: Option<PathBuf>,
 }
 
-/// The manual page of the program in roff.
-pub fn man(command: clap::Command) -> Result<String, Failure> {
-    page(&ManArgs::default(), command)
-}
-
 /// A manual page in roff.
-pub fn page(args: &ManArgs, command: clap::Command) -> Result<String, Failure> {
+pub(crate) fn page(args: &ManArgs, command: clap::Command) -> Result<String, Failure> {
     Page::find(command, &args.command)?.roff()
 }
 
 /// The same page as plain text, for a terminal without `man`.
-pub fn help(args: &ManArgs, command: clap::Command) -> Result<String, Failure> {
+pub(crate) fn help(args: &ManArgs, command: clap::Command) -> Result<String, Failure> {
     Ok(Page::find(command, &args.command)?.text())
 }
 
@@ -56,7 +51,7 @@ pub(super) fn install(args: &ManArgs, command: clap::Command) -> Result<Option<S
 }
 
 /// Hands a page to `man`, which waits for its reader; `false` when there is no `man` that takes it.
-pub fn read_with_man(page: &str) -> bool {
+pub(crate) fn read_with_man(page: &str) -> bool {
     let mut man = Command::new("man");
     let started = man.args(["-l", "-"]).stdin(Stdio::piped()).stderr(Stdio::null()).spawn();
     let Ok(mut man) = started else { return false };

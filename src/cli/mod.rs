@@ -3,31 +3,33 @@
 
 #[cfg(test)]
 mod advised;
-pub mod backup;
+mod backup;
 mod completion;
-pub mod diagnose;
+mod configuration;
+mod diagnose;
 mod discover;
 #[cfg(test)]
 mod documented;
-pub mod exec;
+mod exec;
 mod files;
-pub mod inventory;
-pub mod inventory_change;
-pub mod lab;
+mod inventory;
+mod inventory_change;
+mod lab;
 mod manual;
-pub mod meta;
+mod meta;
 mod misplaced;
-pub mod plan;
-pub mod play;
+mod opening;
+mod options;
+mod plan;
+mod play;
 mod playbook_help;
-pub mod playbooks;
-pub mod resume;
-pub mod runs;
-pub mod state;
+mod playbooks;
+mod resume;
+mod runs;
+mod screen;
+mod state;
+mod typed;
 mod undo;
-
-pub use rrecover_options::{configuration, shared as options, sources, typed};
-pub use rrecover_recovery::{opening as session, screen};
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use options::OutputForm;
@@ -46,7 +48,7 @@ use std::process::ExitCode;
 /// tested; 10 warning, 11 critical, 12 unknown (only `diagnose --exit-code`).
 #[derive(Debug, Parser)]
 #[command(name = "rrecover", version, max_term_width = 100)]
-pub struct Cli {
+pub(crate) struct Cli {
     #[command(subcommand)]
     command: Command,
 }
@@ -82,7 +84,7 @@ enum Command {
 }
 
 /// Runs the command line of this process. `--version` prints `version` after the name.
-pub fn main(version: &'static str) -> ExitCode {
+pub(crate) fn main(version: &'static str) -> ExitCode {
     let screen = Screen::new(OutputForm::Human, 0);
     if let Ok(line) = std::env::var(completion::LINE)
         && std::env::args_os().len() == 1
@@ -127,8 +129,7 @@ fn allow_many_connections() {
 }
 
 /// The default log filter; `RRECOVER_LOG` overrides it.
-const SHOWN: &str =
-    "rrecover_lab=info,rrecover::cli=warn,rrecover_options=warn,rrecover_recovery=warn";
+const SHOWN: &str = "rrecover_lab=info,rrecover::cli=warn,rrecover_recovery=warn";
 
 /// Sends log messages, such as the lab's progress, to stderr; `RRECOVER_LOG` selects other targets.
 fn show_progress() {
@@ -168,7 +169,7 @@ async fn run(command: Command, screen: &Screen) -> Result<ExitCode, Failure> {
         Command::Diagnose(args) => return Box::pin(diagnose::run(args)).await,
         Command::Backup(args) => return Box::pin(backup::run(args)).await,
         Command::Exec(args) => return exec::run(args).await,
-        Command::Resume(args) => return Err(resume::run_shared(&args, screen).await),
+        Command::Resume(args) => return Err(resume::run(&args, screen).await),
         Command::Undo(args) => return Box::pin(undo::run(args)).await,
         Command::Runs(args) if args.is_json() => runs::run(&args).await?,
         Command::Runs(args) => {

@@ -3,20 +3,20 @@
 use super::backup::StoredArgs;
 use super::resume::pin_time;
 use super::state::StateOption;
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, Selection, TargetOptions};
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::Point;
 use rrecover_base::error::Failure;
-use rrecover_options::shared::{OutputForm, Selection, TargetOptions};
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
-use rrecover_recovery::{Run, RunOptions};
+use rrecover_recovery::RunOptions;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 /// The arguments of `rrecover play`.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
-pub struct PlayArgs {
+pub(crate) struct PlayArgs {
     /// Which hosts, and how they are reached.
     #[command(flatten)]
     pub target: TargetOptions,
@@ -62,7 +62,7 @@ pub struct PlayArgs {
 }
 
 /// Runs playbooks.
-pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
+pub(crate) async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     let options = RunOptions {
         check: args.check,
         diff: args.diff,
@@ -72,7 +72,12 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     };
     let screen = Arc::new(Screen::new(args.output, args.verbose));
     if args.list_hosts || args.list_tasks || args.list_tags || args.syntax_check {
-        let mut run = Run::load(&args.target, &args.selection, options, Arc::clone(&screen))?;
+        let mut run = Opening::of(&args.target)?.load(
+            &args.target,
+            &args.selection,
+            options,
+            Arc::clone(&screen),
+        )?;
         run.ask_nothing();
         let plan = run.compile(None)?;
         let text = match () {
@@ -88,8 +93,8 @@ pub async fn run(mut args: PlayArgs) -> Result<ExitCode, Failure> {
     let (opening, target) = (Opening::of(&args.target)?, &mut args.target);
     let fetch = args.backup.fetch_for((&args.selection, !args.check), &opening, target, &screen);
     let fetched = Box::pin(fetch).await?;
-    let mut run = Run::load_with(opening, target, &args.selection, options, Arc::clone(&screen))?;
-    *run.session.repair_source = fetched.repair_source();
+    let mut run = opening.load(target, &args.selection, options, Arc::clone(&screen))?;
+    run.session.repair_source = fetched.repair_source();
     run.session.use_backups(args.backup.keys.settings(&run.session.sources));
     run.decrypted = fetched.remover();
     run.state = args.shared.open().await?;

@@ -1,9 +1,9 @@
 //! Renders `rrecover play NAME --help`. The tests of this module generate the reference page from the same text.
 
 use super::Cli;
+use crate::cli::typed;
 use clap::CommandFactory as _;
 use clap::error::ErrorKind;
-use rrecover_options::typed;
 use rrecover_recovery::catalog::reference::{Reference, Variable};
 use std::path::Path;
 

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 /// List, print or export the built-in playbooks.
 #[derive(Debug, Args)]
-pub struct PlaybooksArgs {
+pub(crate) struct PlaybooksArgs {
     #[command(subcommand)]
     action: Option<Action>,
 }
@@ -35,7 +35,7 @@ enum Action {
 
 impl PlaybooksArgs {
     /// Whether the result is a list for people, not the text of a file.
-    pub fn is_list(&self) -> bool {
+    pub(crate) fn is_list(&self) -> bool {
         matches!(self.action, None | Some(Action::List))
     }
 
@@ -47,7 +47,7 @@ impl PlaybooksArgs {
     }
 
     /// Does what was asked; the result goes to `out`.
-    pub fn run(&self, out: &mut dyn Write) -> Result<(), Failure> {
+    pub(crate) fn run(&self, out: &mut dyn Write) -> Result<(), Failure> {
         match self.action.as_ref().unwrap_or(&Action::List) {
             Action::List => list(out),
             Action::Show { name } => show(name, out),
@@ -88,7 +88,7 @@ fn show(name: &str, out: &mut dyn Write) -> Result<(), Failure> {
 }
 
 /// Suggests `rrecover play NAME` when a playbook is typed in place of a subcommand.
-pub fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
+pub(crate) fn meant(error: &clap::Error, words: &[String]) -> Option<Failure> {
     let Some(ContextValue::String(name)) = error.get(ContextKind::InvalidSubcommand) else {
         return None;
     };

@@ -5,6 +5,7 @@
 
 use super::runs::Standing;
 use super::state::{Runs, StateOption, unknown};
+use crate::cli::screen::Screen;
 use clap::{Args, CommandFactory as _};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
@@ -13,7 +14,6 @@ use rrecover_playbook::event::Event;
 use rrecover_playbook::exec::EventSink;
 use rrecover_playbook::journal::{Invocation, Run, STRUCK_OUT};
 use rrecover_recovery::journal::RESUMES;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::shared::LEASE;
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
@@ -22,7 +22,7 @@ use std::process::Command;
 
 /// The arguments of `rrecover resume`.
 #[derive(Debug, Args)]
-pub struct ResumeArgs {
+pub(crate) struct ResumeArgs {
     /// The run's ID, or its first characters [default: the latest interrupted run].
     run: Option<String>,
     /// Carry out the plan without asking for confirmation.
@@ -36,17 +36,9 @@ pub struct ResumeArgs {
 }
 
 /// Replaces this process with the run's command, in its original directory. Returns only on failure.
-pub fn run(args: &ResumeArgs, screen: &Screen) -> Failure {
-    resume(args, Runs::here(), screen)
-}
-
-/// The same, and with `--state` the run may be another machine's.
-pub(super) async fn run_shared(args: &ResumeArgs, screen: &Screen) -> Failure {
-    resume(args, args.shared.runs().await, screen)
-}
-
-fn resume(args: &ResumeArgs, runs: Result<Runs, Failure>, screen: &Screen) -> Failure {
-    let mut call = match runs.and_then(|runs| invocation(args, &runs)) {
+/// With `--state`, the run may be another machine's.
+pub(super) async fn run(args: &ResumeArgs, screen: &Screen) -> Failure {
+    let mut call = match args.shared.runs().await.and_then(|runs| invocation(args, &runs)) {
         Ok(call) => call,
         Err(failure) => return failure,
     };
@@ -184,7 +176,7 @@ fn with_time_joined(mut words: Vec<String>) -> Option<Vec<String>> {
 /// ago`. `resume` and the commands in hints repeat the command line later, and must get the same moment.
 pub(super) fn pin_time(option: &str, time: Option<i64>) -> Result<(), Failure> {
     let words: Vec<String> = std::env::args().collect();
-    let typed = rrecover_options::typed::values(&super::Cli::command(), &words, option).concat();
+    let typed = crate::cli::typed::values(&super::Cli::command(), &words, option).concat();
     let Some(time) =
         time.filter(|_| !typed.is_empty() && typed.parse::<jiff::Timestamp>().is_err())
     else {

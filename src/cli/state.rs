@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 /// Where runs are shared.
 #[derive(Debug, Clone, Default, Args)]
-pub struct StateOption {
+pub(crate) struct StateOption {
     /// Share runs with other machines through an etcd outside the cluster: `etcds://HOST[:PORT][,…][/NAME]`, or
     /// `etcd://…` without TLS.
     #[arg(long, value_name = "URL", env = "RRECOVER_STATE", hide_env_values = true, global = true)]

@@ -6,17 +6,17 @@
 use super::Cli;
 use super::resume::replace_process;
 use super::state::StateOption;
+use crate::cli::configuration::Configuration;
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, TargetOptions};
+use crate::cli::screen::Screen;
+use crate::cli::typed;
 use clap::{Args, CommandFactory as _};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_options::configuration::Configuration;
-use rrecover_options::shared::{OutputForm, TargetOptions};
-use rrecover_options::typed;
 use rrecover_playbook::journal::STRUCK_OUT;
+use rrecover_recovery::RunOptions;
 use rrecover_recovery::journal::RESUMES;
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::undo::{History, Undo};
-use rrecover_recovery::{RunOptions, Session};
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -65,7 +65,7 @@ pub(super) async fn run(args: UndoArgs) -> Result<ExitCode, Failure> {
     }
     let opening = Opening::of(&args.target)?;
     let means = opening.means();
-    let session = Session::load(opening, &args.target, Vec::new())?;
+    let session = opening.session(&args.target, Vec::new())?;
     let UndoArgs { check, yes, take_over, verbose, .. } = args;
     let options = RunOptions { check, yes, take_over, verbosity: verbose, diff: false };
     let screen = Arc::new(Screen::new(args.output, verbose));

@@ -4,21 +4,21 @@
 
 mod input;
 mod kubernetes;
+mod operator;
 mod screens;
 mod summary;
 
-use clap::Parser;
 use input::Input;
+use operator::Absent;
 use rrecover_base::error::Failure;
 use rrecover_model::decide;
 use rrecover_model::decision::{Decision, Refusal};
 use rrecover_model::goal::{Goal, NAMES};
-use rrecover_options::shared::{OutputForm, TargetOptions};
+use rrecover_playbook::inventory::Sources;
 use rrecover_playbook::plan::Plan;
 use rrecover_playbook::playbook::load;
 use rrecover_recovery::Session;
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
+use rrecover_recovery::SessionOptions;
 use rrecover_recovery::{Run, RunOptions, Selection};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -138,10 +138,14 @@ fn summary(input: &Input) -> String {
     summary.into_text()
 }
 
-#[derive(Parser)]
-struct Arguments {
-    #[command(flatten)]
-    target: TargetOptions,
+/// Loads a session as the command line does for `-i` and `-e`.
+fn session(inventory: Vec<String>, variables: &str) -> Result<Session, Failure> {
+    let extra_vars = variables.split_whitespace().map(str::to_owned).collect();
+    let sources = Sources { inventory, extra_vars, ..Sources::default() };
+    let inventory = rrecover_inventory::kubespray::load(&sources)?;
+    let mut session = Session::new(inventory, sources.inventory, SessionOptions::default());
+    "01RUN".clone_into(&mut session.run_id);
+    Ok(session)
 }
 
 /// The recorded state, the playbook, and its variables.
@@ -163,15 +167,9 @@ fn decided(
     input: &Input,
     (state, name, variables): Case<'_>,
 ) -> Result<Result<(Decision, Run), Box<Refusal>>, Failure> {
-    let session = |variables: &str| {
-        let inventories = input.inventories(state).into_iter();
-        let mut words = vec!["plan".to_owned()];
-        words.extend(inventories.map(|path| format!("--inventory={}", path.display())));
-        words.extend(variables.split_whitespace().map(|variable| format!("-e{variable}")));
-        let target = Arguments::parse_from(words).target;
-        let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
-        "01RUN".clone_into(&mut session.run_id);
-        Ok::<_, Failure>(session)
+    let inventories = input.inventories(state);
+    let session = |variables| {
+        session(inventories.iter().map(|it| it.display().to_string()).collect(), variables)
     };
     // The snapshot and the backup are stand-ins, which must not be opened.
     let mut wanted = match (name, variables) {
@@ -191,9 +189,13 @@ fn decided(
     };
     let playbooks = vec![load(name, &rrecover_recovery::catalog::Modules)?];
     let selection = Selection { playbooks: vec![name.into()], ..Selection::default() };
-    let screen = Arc::new(Screen::new(OutputForm::Json, 0));
-    let run =
-        Run::through(session(variables)?, playbooks, selection, RunOptions::default(), screen)?;
+    let run = Run::new(
+        session(variables)?,
+        playbooks,
+        selection,
+        RunOptions::default(),
+        Arc::new(Absent),
+    )?;
     Ok(Ok((decision, run)))
 }
 
@@ -203,9 +205,7 @@ fn skip_confirmation_in_an_inventory_confirms_only_a_removal() {
     let hosts = "[etcd]\nnode1\nnode2\n[all:vars]\nskip_confirmation=true\n";
     std::fs::write(&inventory, hosts).unwrap();
     let skips = |playbook, variable| {
-        let words = ["plan", "-i", inventory.path().to_str().unwrap(), "-e", variable];
-        let target = Arguments::parse_from(words).target;
-        let session = Session::load(Opening::of(&target).unwrap(), &target, Vec::new()).unwrap();
+        let session = session(vec![inventory.path().display().to_string()], variable).unwrap();
         session.skips_confirmation(&session.wanted(playbook, None).unwrap()).unwrap()
     };
     assert!(skips("remove-node", "node=node2"));

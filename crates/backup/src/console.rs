@@ -6,20 +6,41 @@ use rrecover_base::units::mebibytes;
 use std::time::{Duration, Instant};
 use tokio::io::AsyncWrite;
 
-/// The operator's side of a backup command. The command line implements it.
+/// Adds transferred bytes to a progress display.
+pub type Meter = Box<dyn Fn(u64) + Send + Sync>;
+
+/// The operator's side of a transfer or a backup command. The command line implements it.
 #[async_trait]
-pub trait Console: Sync {
+pub trait Console: Send + Sync {
     /// Prints a progress message or a warning.
     fn talk(&self, text: &str);
 
     /// Shows the progress of a transfer until [`Console::idle`]. `of` is its size in bytes, if known.
     fn moving(&self, what: &str, of: Option<u64>);
 
+    /// Returns a callback that advances the progress display, also from another thread.
+    fn meter(&self) -> Meter {
+        Box::new(|_| ())
+    }
+
     /// Removes the progress display.
     fn idle(&self);
 
     /// Asks for a yes; `None` if nobody can be asked.
     async fn confirm(&self, question: &str) -> Option<bool>;
+}
+
+/// A console that shows nothing, and cannot ask.
+pub struct Silent;
+
+#[async_trait]
+impl Console for Silent {
+    fn talk(&self, _: &str) {}
+    fn moving(&self, _: &str, _: Option<u64>) {}
+    fn idle(&self) {}
+    async fn confirm(&self, _: &str) -> Option<bool> {
+        None
+    }
 }
 
 /// The transfer of a part. A terminal shows its progress; elsewhere there is one line at the end.

@@ -52,7 +52,7 @@ pub use ca_keys::fetch_older_keys;
 pub use changes::{
     Burst, Entry, EtcdHosts, Follower, Log, Point, Replay, Shown, recorded, time, utc,
 };
-pub use console::{Console, newest};
+pub use console::{Console, Meter, Silent, newest};
 pub use containers::commands;
 pub use create::{BackupCreator, Tag};
 pub use download::{complete, download};

@@ -10,7 +10,6 @@ use rrecover_playbook::inventory::Inventory;
 use rrecover_playbook::journal::new_id;
 use rrecover_playbook::plan::HostScopes;
 use rrecover_ssh::Pool;
-use std::panic::AssertUnwindSafe;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 
@@ -49,6 +48,7 @@ impl Session {
             given: self.given.clone(),
             routes: OnceLock::new(),
             not_read: self.only_looks().then(|| Mutex::new(Problems::default())),
+            console: Arc::clone(&self.console),
             ask_secret: self.ask_secret,
             snapshot_origin: None,
             kept_database: None,
@@ -56,8 +56,8 @@ impl Session {
             cluster: self.cluster.clone(),
             // Its backups are those of the main etcd.
             backups: rrecover_backup::Settings::default(),
-            survey: AssertUnwindSafe::default(),
-            repair_source: AssertUnwindSafe(None),
+            survey: tokio::sync::OnceCell::new(),
+            repair_source: None,
             past: std::sync::Mutex::default(),
             examined: Mutex::default(),
             confirmed_repairs: self.confirmed_repairs.clone(),

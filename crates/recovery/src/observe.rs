@@ -5,6 +5,7 @@ use super::records;
 use super::session::Session;
 use super::standstill::{has_moved, is_at_standstill, is_leaderless};
 use indexmap::IndexSet;
+use rrecover_backup::Console;
 use rrecover_base::error::{Failure, Problem};
 use rrecover_model::decide::unlisted_members;
 use rrecover_model::decision::WantedCluster;
@@ -46,14 +47,13 @@ const FEWEST_LOOKS: usize = 4;
 pub(crate) struct Patience {
     /// The value of `--probe-timeout`.
     timeout: Option<Duration>,
-    say: fn(&str),
     said: Arc<Once>,
 }
 
 impl Patience {
     /// Creates the policy. With a `timeout`, probes wait that long for any host; without, only while output arrives.
-    pub(crate) fn new(timeout: Option<Duration>, say: fn(&str)) -> Self {
-        Self { timeout, say, said: Arc::new(Once::new()) }
+    pub(crate) fn new(timeout: Option<Duration>) -> Self {
+        Self { timeout, said: Arc::new(Once::new()) }
     }
 
     /// Returns the probe limits. A `more_time` above 1 extends the no-output timeout by that multiple of its default.
@@ -74,14 +74,14 @@ impl Patience {
     }
 
     /// Tells the operator, only once, that the probe is waiting, and for what.
-    fn waits_for(&self, host: &str, awaited: Awaited, total: Duration) {
+    fn waits_for(&self, console: &dyn Console, host: &str, awaited: Awaited, total: Duration) {
         self.said.call_once(|| {
             let how = if self.timeout.is_some() { "" } else { ", while output keeps arriving," };
             let what = match awaited {
                 Awaited::Host => format!("{host} is slow to answer: waiting{how}"),
                 Awaited::Kubernetes => format!("waiting for Kubernetes on {host}"),
             };
-            (self.say)(&format!("{what} for up to {} s (`--probe-timeout`)", total.as_secs()));
+            console.talk(&format!("{what} for up to {} s (`--probe-timeout`)", total.as_secs()));
         });
     }
 }
@@ -176,7 +176,7 @@ impl Session {
         let (mut looks, total, waited) = (0, limits.total, AtomicBool::new(false));
         let waits_for = |host: &str, awaited| {
             waited.store(true, Ordering::Relaxed);
-            self.patience.waits_for(host, awaited, total);
+            self.patience.waits_for(&*self.console, host, awaited, total);
         };
         loop {
             let begun = Instant::now();

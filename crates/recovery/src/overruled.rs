@@ -6,11 +6,13 @@ use std::path::PathBuf;
 
 /// The connection options from the command line. Excludes values from `ansible.cfg`, which are only defaults.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Given {
-    pub(crate) user: Option<String>,
-    pub(crate) private_key: Option<PathBuf>,
+pub struct Given {
+    /// The value of `--user`.
+    pub user: Option<String>,
+    /// The value of `--private-key`.
+    pub private_key: Option<PathBuf>,
     /// Whether a jump host was given with `-J`.
-    pub(crate) jump: bool,
+    pub jump: bool,
 }
 
 impl Given {

@@ -53,7 +53,7 @@ pub struct Run {
     /// Whether tasks may be running on the hosts. If true, Ctrl-C stops the run gracefully instead of at once.
     pub(super) begun: Arc<AtomicBool>,
     /// The `-e` variables that no playbook reads.
-    pub(crate) unread: Vec<String>,
+    pub unread: Vec<String>,
     /// The lines shown above the confirmation prompt. They describe which data is restored and which is lost.
     pub(super) remarks: Vec<String>,
     /// Whether the operator has asked to undo a repair or a salvage, after which things are meant to be worse.
@@ -64,7 +64,7 @@ pub struct Run {
 
 impl Run {
     /// Creates a run, and rejects invalid variables and options. No host is contacted.
-    pub fn through(
+    pub fn new(
         mut session: Session,
         playbooks: Vec<Playbook>,
         selection: Selection,

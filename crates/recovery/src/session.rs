@@ -1,10 +1,11 @@
 //! Holds the context of a run: the inventory, its variables, and the routes to the hosts.
 
+use super::observe::Patience;
 use super::overruled::Given;
-use rrecover_backup::{RepairSource, Settings, Survey};
+use rrecover_backup::{Console, RepairSource, Settings, Silent, Survey};
 use rrecover_base::error::{Problem, Problems};
 use rrecover_base::redact::{Redactor, Secret};
-use rrecover_inventory::kubespray;
+use rrecover_inventory::{distribution, kubespray};
 use rrecover_model::groups::{CONTROL_PLANE, ETCD};
 use rrecover_playbook::inventory::{Inventory, Variable};
 use rrecover_playbook::plan::HostScopes;
@@ -12,7 +13,6 @@ use rrecover_playbook::template::Scope;
 use rrecover_ssh::{Defaults, Target};
 use serde_json::{Map, Value};
 use std::collections::BTreeSet;
-use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -23,6 +23,43 @@ const SILENT_HOST: Duration = Duration::from_secs(7);
 
 /// Each host with its connection target, or the reason why it has none.
 pub(super) type HostTargets = Vec<(String, Result<Target, Problem>)>;
+
+/// What the command line and `ansible.cfg` say about a session. The fields mean what they do in [`Session`].
+pub struct SessionOptions {
+    pub redactor: Redactor,
+    pub forks: usize,
+    pub roles_path: Vec<PathBuf>,
+    pub defaults: Defaults,
+    pub configured: Map<String, Value>,
+    pub given: Given,
+    pub not_read: Option<Problems>,
+    pub becomes_once: bool,
+    pub confirmed_repairs: Vec<String>,
+    /// The value of `--probe-timeout`.
+    pub probe_timeout: Option<Duration>,
+    pub console: Arc<dyn Console>,
+    pub ask_secret: fn(&str) -> std::io::Result<Secret>,
+}
+
+impl Default for SessionOptions {
+    /// The options of a session without an operator or any configuration.
+    fn default() -> Self {
+        Self {
+            redactor: Redactor::default(),
+            forks: 5,
+            roles_path: Vec::new(),
+            defaults: Defaults::default(),
+            configured: Map::new(),
+            given: Given::default(),
+            not_read: None,
+            becomes_once: false,
+            confirmed_repairs: Vec::new(),
+            probe_timeout: None,
+            console: Arc::new(Silent),
+            ask_secret: |_| Err(std::io::ErrorKind::Unsupported.into()),
+        }
+    }
+}
 
 /// The inventory and configuration loaded for one command. Creating a session contacts no host.
 pub struct Session {
@@ -47,6 +84,8 @@ pub struct Session {
     pub(crate) routes: OnceLock<HostTargets>,
     /// The input errors that a read-only command has skipped; `None` for commands that fail on such errors.
     pub(crate) not_read: Option<Mutex<Problems>>,
+    /// Shows the progress of probes and transfers.
+    pub(crate) console: Arc<dyn Console>,
     /// Asks the operator for a secret, such as a key's passphrase.
     pub(crate) ask_secret: fn(&str) -> std::io::Result<Secret>,
     /// Describes where `etcd_snapshot` came from, if it is known to belong to this cluster.
@@ -60,21 +99,57 @@ pub struct Session {
     /// The backup configuration.
     pub backups: Settings,
     /// The state of its store, once that has been read.
-    pub(crate) survey: AssertUnwindSafe<OnceCell<Option<Result<Survey, String>>>>,
+    pub(crate) survey: OnceCell<Option<Result<Survey, String>>>,
     /// The backup that repairs may use, if `--identity` was given.
-    pub repair_source: AssertUnwindSafe<Option<Arc<RepairSource>>>,
+    pub repair_source: Option<Arc<RepairSource>>,
     /// What the cluster's objects have shown about the past of broken hosts.
     pub(crate) past: Mutex<super::evidence::Past>,
     /// The examinations of damaged datastores, with the databases that they have built.
     pub(crate) examined: Mutex<Vec<super::salvage::Examined>>,
     /// The names of every `-e rr_repair=`. Unlike other variables, they add up.
     pub(crate) confirmed_repairs: Vec<String>,
-    pub(crate) patience: super::Patience,
+    pub(crate) patience: Patience,
     /// The duration that counts as one second while waiting for the cluster to settle. Tests shorten it to run faster.
     pub(crate) second: Duration,
 }
 
 impl Session {
+    /// Creates the session of a new run, for an inventory that was loaded from `sources`.
+    pub fn new(inventory: Inventory, sources: Vec<String>, options: SessionOptions) -> Self {
+        let inventory = Arc::new(distribution::understood(inventory));
+        let run_id = rrecover_playbook::journal::new_id();
+        // The commands that need the backup configuration say why it cannot be read.
+        let backups = Settings::of(&sources).unwrap_or_default();
+        Self {
+            scopes: HostScopes::new(&inventory, &run_id),
+            inventory,
+            sources,
+            run_id,
+            redactor: options.redactor,
+            forks: options.forks,
+            roles_path: options.roles_path,
+            defaults: options.defaults,
+            configured: options.configured,
+            given: options.given,
+            routes: OnceLock::new(),
+            not_read: options.not_read.map(Mutex::new),
+            console: options.console,
+            ask_secret: options.ask_secret,
+            snapshot_origin: None,
+            kept_database: None,
+            becomes_once: options.becomes_once,
+            cluster: backups.name(),
+            backups,
+            survey: OnceCell::new(),
+            repair_source: None,
+            past: Mutex::default(),
+            examined: Mutex::default(),
+            confirmed_repairs: options.confirmed_repairs,
+            patience: Patience::new(options.probe_timeout),
+            second: Duration::from_secs(1),
+        }
+    }
+
     /// Sets extra variables, which override those from the command line.
     pub(crate) fn set_variables(&mut self, all: impl IntoIterator<Item = (&'static str, Value)>) {
         let all = all.into_iter().map(|(name, value)| (name.to_owned(), Variable::new(value)));

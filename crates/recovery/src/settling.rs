@@ -56,7 +56,7 @@ impl Run {
         wanted.adopt_schemes(&status);
         self.session.adopt_layouts(wanted, &status);
         self.check_origin(wanted, &status)?;
-        if let Some(source) = &*self.session.repair_source {
+        if let Some(source) = &self.session.repair_source {
             let (files, manifest) = source.files(status.lacks_programs()).await?;
             self.is_own(&manifest, source.directory.path(), &status)?;
             wanted.saved_keys.clone_from(&files.ca_keys);

@@ -2,7 +2,11 @@
 
 use super::session;
 use super::store::{HEADING, Located, StoreArgs, lacks};
+use crate::cli::options::TargetOptions;
+use crate::cli::options::secret::ask_secret;
+use crate::cli::screen::Screen;
 use clap::Args;
+use rrecover_backup::Console;
 use rrecover_backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, STORE};
 use rrecover_backup::{
     Archive, Backup, BackupCreator, BackupError, Manifest, Recipients, Store, Tag, Trusted,
@@ -12,10 +16,8 @@ use rrecover_base::units::mebibytes;
 use rrecover_model::decision::WantedCluster;
 use rrecover_model::goal::Goal;
 use rrecover_model::status::ClusterStatus;
-use rrecover_options::shared::TargetOptions;
 use rrecover_playbook::journal::new_id;
 use rrecover_recovery::Session;
-use rrecover_recovery::screen::{Screen, ask_secret};
 use rrecover_ssh::private_key;
 use russh::keys::PrivateKey;
 use std::path::{Path, PathBuf};

@@ -2,11 +2,11 @@
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
+use crate::cli::options::OutputForm;
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::{Comparison, Difference};
 use rrecover_base::error::Failure;
-use rrecover_options::shared::OutputForm;
-use rrecover_recovery::screen::Screen;
 use rrecover_report::table;
 use serde_json::json;
 use std::collections::BTreeMap;

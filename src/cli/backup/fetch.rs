@@ -1,11 +1,11 @@
 //! `rrecover backup fetch`: downloads and decrypts a backup into files to restore from.
 
 use super::source::StoredArgs;
+use crate::cli::options::TargetOptions;
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::Remover;
 use rrecover_base::error::Failure;
-use rrecover_options::shared::TargetOptions;
-use rrecover_recovery::screen::Screen;
 use std::path::PathBuf;
 
 /// The arguments of `rrecover backup fetch`.

@@ -3,13 +3,13 @@
 use super::create::{CreateArgs, wanted};
 use super::session;
 use crate::cli::files;
+use crate::cli::screen::Screen;
 use clap::Args;
 use jiff::SignedDuration;
 use rrecover_backup::{Follower, Tag};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_probe::ProbeHost;
 use rrecover_recovery::Session;
-use rrecover_recovery::screen::Screen;
 use rrecover_ssh::Pool;
 use std::cell::Cell;
 use std::num::NonZeroU32;

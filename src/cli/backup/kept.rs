@@ -2,7 +2,9 @@
 
 use super::complete;
 use super::store::{InventoryArg, SignerArgs, StoreArgs, named};
+use crate::cli::options::OutputForm;
 use crate::cli::runs::times::whole;
+use crate::cli::screen::Screen;
 use clap::{ArgGroup, Args};
 use rrecover_backup::{
     Backup, BackupError, Content, Listed, Retention, list as list_backups, merge, newest, prune_by,
@@ -10,8 +12,6 @@ use rrecover_backup::{
 };
 use rrecover_base::error::Failure;
 use rrecover_base::units::mebibytes;
-use rrecover_options::shared::OutputForm;
-use rrecover_recovery::screen::Screen;
 use rrecover_report::table;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

@@ -2,12 +2,12 @@
 
 use super::source::KeyArgs;
 use super::store::InventoryArg;
+use crate::cli::options::OutputForm;
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::{Burst, Entry, Selection, Shown, recorded, time, utc};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
-use rrecover_options::shared::OutputForm;
-use rrecover_recovery::screen::Screen;
 use serde_json::json;
 
 /// The arguments of `rrecover backup log`.

@@ -19,20 +19,20 @@ mod units;
 mod verify;
 
 pub(super) use source::KeyArgs;
-pub use source::StoredArgs;
+pub(crate) use source::StoredArgs;
 
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, TargetOptions};
+use crate::cli::screen::Screen;
 use clap::{Args, Subcommand};
 use rrecover_backup::Manifest;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_recovery::Session;
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use std::process::ExitCode;
 
 /// The arguments of `rrecover backup`.
 #[derive(Debug, Args)]
-pub struct BackupArgs {
+pub(crate) struct BackupArgs {
     #[command(subcommand)]
     what: BackupCommand,
 }
@@ -69,7 +69,7 @@ enum BackupCommand {
 }
 
 /// Runs the subcommand.
-pub async fn run(args: BackupArgs) -> Result<ExitCode, Failure> {
+pub(crate) async fn run(args: BackupArgs) -> Result<ExitCode, Failure> {
     let screen = Screen::new(OutputForm::Human, 0);
     let text = match args.what {
         BackupCommand::Create(args) => return Box::pin(create::run(*args, &screen)).await,
@@ -112,9 +112,9 @@ fn complete<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Result<Exi
 
 /// Loads the inventory of the cluster that the command works on.
 fn session(target: &TargetOptions) -> Result<Session, Failure> {
-    let mut session = Session::load(Opening::of(target)?, target, Vec::new())?;
+    let mut session = Opening::of(target)?.session(target, Vec::new())?;
     session.for_its_cluster()?;
     session.warn_of_unread_variables();
-    rrecover_options::typed::leave_out(session.unread_variables());
+    crate::cli::typed::leave_out(session.unread_variables());
     Ok(session)
 }

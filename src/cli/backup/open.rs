@@ -2,12 +2,12 @@
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
+use crate::cli::screen::{Log, Screen};
 use bytes::Bytes;
 use clap::Args;
 use rrecover_backup::Twin;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
-use rrecover_recovery::screen::{Log, Screen};
 use rrecover_ssh::{Input, Sink};
 use std::io::{IsTerminal as _, Write as _};
 use std::process::ExitCode;

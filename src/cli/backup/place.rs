@@ -1,6 +1,8 @@
 //! `--on`: selects the control plane on which a snapshot or backup is opened, or the host of a temporary etcd.
 
 use super::session;
+use crate::cli::opening::Opening;
+use crate::cli::options::TargetOptions;
 use async_trait::async_trait;
 use clap::Args;
 use futures_util::future::join_all;
@@ -9,9 +11,7 @@ use rrecover_backup::{ControlPlane, EtcdHosts, Host};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_model::groups::{CONTROL_PLANE, ETCD};
 use rrecover_model::paths::EtcdPaths;
-use rrecover_options::shared::TargetOptions;
 use rrecover_recovery::Session;
-use rrecover_recovery::opening::Opening;
 use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.
@@ -79,7 +79,7 @@ impl From<&TargetOptions> for PlaceArgs {
 impl EtcdHosts for PlaceArgs {
     /// The host that is named, or the etcd hosts and then the control planes: with stacked etcd, there is no group `etcd`.
     async fn reached(&self) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
-        let mut session = Session::load(Opening::of(&self.target)?, &self.target, Vec::new())?;
+        let mut session = Opening::of(&self.target)?.session(&self.target, Vec::new())?;
         session.for_its_cluster()?;
         let pool = session.pool()?;
         let all = || {

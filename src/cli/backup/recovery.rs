@@ -3,15 +3,15 @@
 
 use super::remote_snapshot::RemoteSnapshot;
 use super::source::StoredArgs;
+use crate::cli::opening::Opening;
+use crate::cli::options::{Selection, TargetOptions};
+use crate::cli::screen::Screen;
 use rrecover_backup::{Remover, RepairSource, Temporary, opened};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_formats::snapshot_file::zipped::Archive;
-use rrecover_options::shared::{Selection, TargetOptions};
 use rrecover_recovery::Operator as _;
 use rrecover_recovery::catalog::plain_name;
 use rrecover_recovery::journal::{RESUMES, directory};
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::fs::File;

@@ -4,10 +4,10 @@ use super::place::{NO_CONTROL_PLANE, NO_SANDBOX, PlaceArgs};
 use super::source::StoredArgs;
 use super::store::backup;
 use crate::cli::files;
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::{Point, Rehearsal, Replayed};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_recovery::screen::Screen;
 use std::path::PathBuf;
 use std::process::ExitCode;
 

@@ -1,10 +1,10 @@
 //! Downloads `-e etcd_snapshot=HOST:/PATH`, so that it is checked like any other snapshot before a host is changed.
 
 use super::place::PlaceArgs;
+use crate::cli::options::TargetOptions;
 use rrecover_backup::EtcdHosts as _;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_formats::snapshot_file::zipped::Archive;
-use rrecover_options::shared::TargetOptions;
 use rrecover_probe::download;
 use std::error::Error;
 use std::fs::{self, DirBuilder, File};

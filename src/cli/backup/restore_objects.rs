@@ -2,14 +2,14 @@
 
 use super::place::PlaceArgs;
 use super::source::StoredArgs;
+use crate::cli::options::OutputForm;
 use crate::cli::resume::pin_time;
+use crate::cli::screen::Screen;
 use crate::cli::state::StateOption;
 use clap::{ArgGroup, Args};
 use rrecover_backup::{Console, ObjectRestore, Point, Selection, Source, time};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
-use rrecover_options::shared::OutputForm;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::{self as recovery, Run, RunOptions, Session};
 use std::sync::Arc;
 use std::time::Duration;

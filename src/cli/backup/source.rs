@@ -2,6 +2,7 @@
 
 use super::place::PlaceArgs;
 use super::store::{HEADING, SignerArgs, StoreArgs, backup, named};
+use crate::cli::screen::Screen;
 use clap::Args;
 use rrecover_backup::{
     Identities, KeyFile, Log, Manifest, Point, RepairSource, Replay, Replayed, Settings, Source,
@@ -9,7 +10,6 @@ use rrecover_backup::{
     opened, recorded,
 };
 use rrecover_base::error::{Failure, Kind};
-use rrecover_recovery::screen::Screen;
 use std::path::Path;
 
 /// The store, and the keys that open what is in it.
@@ -23,7 +23,7 @@ pub(in crate::cli) struct KeyArgs {
 
 /// The store, its keys, and an optional point in time.
 #[derive(Debug, Clone, Args)]
-pub struct StoredArgs {
+pub(crate) struct StoredArgs {
     #[command(flatten)]
     pub(in crate::cli) keys: KeyArgs,
     /// Use the cluster's state at this time or etcd revision, from the changes that `backup follow` has recorded:

@@ -1,11 +1,12 @@
 //! Finds the backup store and the trusted keys in the options, the environment, or the backup configuration.
 
+use crate::cli::configuration::Configuration;
+use crate::cli::screen::Screen;
 use clap::Args;
+use rrecover_backup::Console;
 use rrecover_backup::settings::{CLUSTER, STORE};
 use rrecover_backup::{Backup, BackupError, KeyFile, Settings, Store, Trusted, newest};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_options::configuration::Configuration;
-use rrecover_recovery::screen::Screen;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 

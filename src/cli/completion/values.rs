@@ -1,11 +1,11 @@
 //! Lists the values that an argument can take, without contacting a host, prompting or running a program.
 
 use super::{Candidate, Position, behind};
+use crate::cli::configuration::Configuration;
+use crate::cli::options::sources::SourceArgs;
 use crate::cli::runs::Standing;
 use crate::cli::state::Runs;
 use clap::{Arg, CommandFactory as _};
-use rrecover_options::configuration::Configuration;
-use rrecover_options::sources::SourceArgs;
 use rrecover_playbook::inventory::Inventory;
 use rrecover_playbook::journal::Run;
 use rrecover_playbook::vault::Vault;

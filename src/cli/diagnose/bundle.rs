@@ -2,6 +2,7 @@
 
 use super::Diagnosed;
 use crate::cli::files;
+use crate::cli::screen::Screen;
 use crate::cli::state::Runs;
 use futures_util::future::join_all;
 use rrecover_base::error::{Failure, Kind};
@@ -11,7 +12,6 @@ use rrecover_monitoring::Bundle;
 use rrecover_playbook::journal::Run;
 use rrecover_recovery::Session;
 use rrecover_recovery::catalog::built_in_text;
-use rrecover_recovery::screen::Screen;
 use rrecover_report::Style;
 use rrecover_ssh::{Command, Pool};
 use std::fmt::Display;

@@ -10,6 +10,10 @@ mod sites_tests;
 mod sweep_tests;
 
 use super::backup::KeyArgs;
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, TargetOptions};
+use crate::cli::screen::Screen;
+use crate::cli::typed;
 use clap::Args;
 use futures_util::future::try_join;
 use rrecover_backup::settings::WARNINGS;
@@ -24,10 +28,6 @@ use rrecover_model::kube_view::KubeDiagnosis;
 use rrecover_model::status::ClusterStatus;
 use rrecover_model::warning::Warning;
 use rrecover_monitoring as monitoring;
-use rrecover_options::shared::{OutputForm, TargetOptions};
-use rrecover_options::typed;
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::{EVENTS, Session};
 use rrecover_report::{Findings, disagreements, layouts};
 use rrecover_ssh::Pool;
@@ -37,7 +37,7 @@ use std::process::ExitCode;
 
 /// The arguments of `rrecover diagnose`.
 #[derive(Debug, Args)]
-pub struct DiagnoseArgs {
+pub(crate) struct DiagnoseArgs {
     /// First show how each host is set up, and which file sets each value of etcd's configuration.
     #[arg(long)]
     layout: bool,
@@ -81,7 +81,7 @@ struct Diagnosed {
 ///
 /// Exits with 0 when there is a result, whatever it says, and with 4 when no host could be probed. With `--exit-code`,
 /// the severity decides instead.
-pub async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
+pub(crate) async fn run(args: DiagnoseArgs) -> Result<ExitCode, Failure> {
     let screen = Screen::new(args.output, 0);
     let (session, pool, diagnosed) = match Box::pin(diagnose(&args, &screen)).await {
         Ok(result) => result,
@@ -114,8 +114,7 @@ async fn diagnose(
     args: &DiagnoseArgs,
     screen: &Screen,
 ) -> Result<(Session, Pool, Diagnosed), Failure> {
-    let mut session =
-        Session::load(Opening::for_diagnosis(&args.target)?, &args.target, Vec::new())?;
+    let mut session = Opening::for_diagnosis(&args.target)?.session(&args.target, Vec::new())?;
     session.for_its_cluster()?;
     session.warn_of_unread_variables();
     typed::leave_out(session.unread_variables());

@@ -5,11 +5,11 @@ mod up;
 use clap::{Args, Subcommand};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_lab::{Fault, Lab, render_status};
-pub use up::{Flavour, KubeArgs, UpArgs};
+pub(crate) use up::UpArgs;
 
 /// Run a throw-away cluster of real hosts on this machine, to practise on
 #[derive(Debug, Args)]
-pub struct LabArgs {
+pub(crate) struct LabArgs {
     /// What to do.
     #[command(subcommand)]
     pub command: LabCommand,
@@ -17,7 +17,7 @@ pub struct LabArgs {
 
 /// Which lab is meant.
 #[derive(Debug, Args)]
-pub struct Which {
+pub(crate) struct Which {
     /// The lab's name
     #[arg(long, default_value = "lab")]
     pub name: String,
@@ -25,7 +25,7 @@ pub struct Which {
 
 /// What can be done with a lab.
 #[derive(Debug, Subcommand)]
-pub enum LabCommand {
+pub(crate) enum LabCommand {
     /// Start a cluster: hosts with systemd, OpenSSH and etcd as Kubespray installs it, behind a
     /// bastion, with Kubernetes on request
     Up(UpArgs),
@@ -72,7 +72,7 @@ pub enum LabCommand {
 }
 
 /// Runs `rrecover lab …` and gives what goes to standard output.
-pub async fn run(args: LabArgs) -> Result<String, Failure> {
+pub(crate) async fn run(args: LabArgs) -> Result<String, Failure> {
     match args.command {
         LabCommand::Up(args) => up::run(args).await,
         LabCommand::Break { which, host, how } => {

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 
 /// What runs on the hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Flavour {
+pub(crate) enum Flavour {
     /// etcd alone
     Etcd,
     /// Kubernetes, installed by kubeadm; the value `kubeadm` implies `--plain-kubeadm`, `packaged` implies `--packaged`, and `kubespray` uses `--kubespray`
@@ -35,7 +35,7 @@ pub enum Flavour {
 /// The Kubernetes of a lab.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of the command line")]
-pub struct KubeArgs {
+pub(crate) struct KubeArgs {
     /// What runs on the hosts
     #[arg(long, value_enum, default_value = "etcd")]
     pub flavour: Flavour,
@@ -142,7 +142,7 @@ impl KubeArgs {
 /// A lab to start.
 #[derive(Debug, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of the command line")]
-pub struct UpArgs {
+pub(crate) struct UpArgs {
     /// The lab
     #[command(flatten)]
     pub which: Which,

@@ -1,16 +1,16 @@
 //! `rrecover runs clean`: lists the files that runs left on hosts and on this machine, and removes them after confirmation.
 
 use super::{inventories, times};
+use crate::cli::configuration::Configuration;
+use crate::cli::opening::Opening;
+use crate::cli::options::{OutputForm, TargetOptions};
+use crate::cli::screen::Screen;
 use crate::cli::state::Runs;
 use clap::Args;
 use rrecover_backup::Settings;
 use rrecover_base::error::Failure;
 use rrecover_base::units::mebibytes;
-use rrecover_options::configuration::Configuration;
-use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_recovery::Session;
-use rrecover_recovery::opening::Opening;
-use rrecover_recovery::screen::Screen;
 use rrecover_recovery::undo::{Cleaning, History};
 use rrecover_report::table;
 use rrecover_ssh::Pool;
@@ -41,7 +41,7 @@ pub(super) async fn run(args: &CleanArgs, runs: &Runs) -> Result<String, Failure
     {
         target.sources.inventory = latest.invocation.as_ref().map_or_default(inventories);
     }
-    let mut session = Session::load(Opening::of(&target)?, &target, Vec::new())?;
+    let mut session = Opening::of(&target)?.session(&target, Vec::new())?;
     session.for_its_cluster()?;
     session.use_backups(Settings::of(&session.sources).unwrap_or_default());
     let pool = Arc::new(session.pool()?);

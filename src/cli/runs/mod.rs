@@ -11,10 +11,10 @@ mod verify;
 
 use super::Cli;
 use super::state::{StateOption, unknown};
+use crate::cli::options::OutputForm;
+use crate::cli::typed;
 use clap::{Args, CommandFactory as _, Subcommand};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_options::shared::OutputForm;
-use rrecover_options::typed;
 use rrecover_playbook::event::Status;
 use rrecover_playbook::journal::{Invocation, JournalError, Record, Run, State, Step, TaskNames};
 use rrecover_recovery::undo::History;
@@ -24,15 +24,14 @@ use std::collections::HashMap;
 use std::io::IsTerminal as _;
 use std::path::{Path, PathBuf};
 
-pub use rrecover_recovery::journal::directory;
-pub use status::Standing;
+pub(crate) use status::Standing;
 
 /// How many characters of a run's ID a terminal shows at least: those that hold its time in milliseconds.
 const SHORT_ID: usize = 10;
 
 /// The arguments of `rrecover runs`.
 #[derive(Debug, Args)]
-pub struct RunsArgs {
+pub(crate) struct RunsArgs {
     #[command(subcommand)]
     what: Option<RunsCommand>,
     #[command(flatten)]
@@ -88,7 +87,7 @@ enum RunsCommand {
 }
 
 /// Gives what goes to stdout.
-pub async fn run(args: &RunsArgs) -> Result<String, Failure> {
+pub(crate) async fn run(args: &RunsArgs) -> Result<String, Failure> {
     let known = args.shared.runs().await?;
     match &args.what {
         None | Some(RunsCommand::List(_)) => {

@@ -6,7 +6,7 @@ use std::fmt;
 
 /// The state of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
+pub(crate) enum Standing {
     /// Its process is still running.
     Running,
     /// It was stopped, or its process is gone: it can be resumed.
@@ -23,7 +23,7 @@ pub enum Standing {
 
 impl Standing {
     /// Returns the state of `run`.
-    pub fn of(run: &Run) -> Self {
+    pub(crate) fn of(run: &Run) -> Self {
         let Ok(state) = &run.state else { return Self::Unreadable };
         match state.finished.as_ref().map(|(_, code)| *code) {
             Some(0) => Self::Succeeded,

@@ -1,15 +1,14 @@
 //! `rrecover runs verify`: checks that a run's journal has not been altered.
 
 use super::inventories;
+use crate::cli::opening::Opening;
+use crate::cli::options::TargetOptions;
 use crate::cli::state::Runs;
 use clap::Args;
 use futures_util::future::join_all;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_options::shared::TargetOptions;
 use rrecover_playbook::exec::lock::CHECKPOINTS;
 use rrecover_playbook::journal::{Checkpoint, Run, hashes};
-use rrecover_recovery::Session;
-use rrecover_recovery::opening::Opening;
 use rrecover_ssh::{Command, Pool, RunAs};
 use sha2::{Digest, Sha256};
 use std::time::Duration;
@@ -99,7 +98,7 @@ async fn ask(run: &Run, mut target: TargetOptions) -> Result<(Vec<Known>, Vec<St
     if target.sources.inventory.is_empty() {
         target.sources.inventory = run.invocation.as_ref().map_or_default(inventories);
     }
-    let mut session = Session::load(Opening::for_diagnosis(&target)?, &target, Vec::new())?;
+    let mut session = Opening::for_diagnosis(&target)?.session(&target, Vec::new())?;
     session.for_its_cluster()?;
     let (pool, hosts) = (session.pool()?, session.control_plane());
     let answers = join_all(hosts.iter().map(|host| kept(&pool, host, &run.id))).await;

@@ -4,7 +4,8 @@ use super::reader::Reader;
 use super::segment::{Header, Name, Revision};
 use super::timeline::Timeline;
 use super::{Burst, Log, Point, Shown};
-use crate::{Console, Identities, NewKeys, Recipients, Selection, Store, Trusted};
+use crate::Silent;
+use crate::{Identities, NewKeys, Recipients, Selection, Store, Trusted};
 use futures_util::TryStreamExt as _;
 use prost::Message as _;
 use rrecover_etcd_api::Event;
@@ -23,18 +24,6 @@ struct Recorded {
     keys: NewKeys,
     trusted: Trusted,
     identities: Identities,
-}
-
-struct Quiet;
-
-#[async_trait::async_trait]
-impl Console for Quiet {
-    fn talk(&self, _: &str) {}
-    fn moving(&self, _: &str, _: Option<u64>) {}
-    fn idle(&self) {}
-    async fn confirm(&self, _: &str) -> Option<bool> {
-        None
-    }
 }
 
 impl Recorded {
@@ -106,7 +95,11 @@ impl Recorded {
     }
 
     async fn at(&self, point: Point) -> i64 {
-        point.locate(&self.store, (&self.trusted, &self.identities), &Quiet).await.unwrap().revision
+        point
+            .locate(&self.store, (&self.trusted, &self.identities), &Silent)
+            .await
+            .unwrap()
+            .revision
     }
 }
 

@@ -1,24 +1,13 @@
 //! Tests whether a backup can bring back the control plane's images.
 
 use super::*;
+use crate::Silent;
 use async_trait::async_trait;
 use rrecover_base::error::Failure;
 use serde_json::json;
 
-struct Nobody;
-
 #[async_trait]
-impl Console for Nobody {
-    fn talk(&self, _: &str) {}
-    fn moving(&self, _: &str, _: Option<u64>) {}
-    fn idle(&self) {}
-    async fn confirm(&self, _: &str) -> Option<bool> {
-        None
-    }
-}
-
-#[async_trait]
-impl EtcdHosts for Nobody {
+impl EtcdHosts for Silent {
     async fn reached(&self) -> Result<Vec<(Host, EtcdPaths)>, Failure> {
         Ok(Vec::new())
     }
@@ -74,7 +63,7 @@ impl Site {
             |it: &mut Manifest| (it.cluster_uid, it.missing) = (Some("uid".into()), missing.into());
         self.take_with(id, OURS, &["a"], &parts, change).await;
         let (store, trusted, identities) = (&self.store, &self.trusted(), &self.identities);
-        let (console, hosts) = (&Nobody, &Nobody);
+        let (console, hosts) = (&Silent, &Silent);
         let replay = Replay {
             store,
             trusted,
@@ -154,7 +143,7 @@ async fn a_rebuild_gets_no_binaries_of_a_load_balancer() {
     site.take_with("a", OURS, &hosts, &parts, addressed).await;
     let backup = Backup::trusted(&site.store, "a", &site.trusted()).await.unwrap();
     let into = site.directory.path().join("opened");
-    download(&backup, &site.identities, &into, &Nobody).await.unwrap();
+    download(&backup, &site.identities, &into, &Silent).await.unwrap();
     let path = |host| into.join(format!("{host}.programs.tar")).display().to_string();
     assert_eq!(opened(&into).unwrap().programs, ["plane", "member"].map(path));
 }

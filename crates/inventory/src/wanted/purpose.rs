@@ -3,7 +3,7 @@
 use super::{Lookup, names, renew_before, truth};
 use rrecover_base::error::Problem;
 use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::{Topic};
+use rrecover_model::distribution::Topic;
 use rrecover_model::goal::{self, Goal, Removal};
 use serde_json::Value;
 

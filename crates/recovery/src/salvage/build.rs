@@ -3,14 +3,12 @@
 use super::Examined;
 use super::copy::{Copier, Files};
 use crate::journal;
-use crate::screen::Screen;
 use crate::session::Session;
 use rrecover_backup::Temporary;
 use rrecover_formats::{snapshot_file, sqlite};
 use rrecover_inventory::wanted::names;
 use rrecover_model::decision::SnapshotFile;
 use rrecover_model::status::{self, ClusterStatus, DataContent, Holes, Salvage, Salvaged};
-use rrecover_options::shared::OutputForm;
 use rrecover_salvage::etcd::Member;
 use rrecover_salvage::{self as salvage, Certainty, Damage, Options};
 use rrecover_ssh::Pool;
@@ -34,7 +32,6 @@ struct Work<'a> {
     session: &'a Session,
     pool: &'a Pool,
     files: &'a Files,
-    screen: Screen,
     /// A private directory for the copy and the new database.
     directory: PathBuf,
     omit: Vec<String>,
@@ -54,10 +51,9 @@ impl Session {
             DirBuilder::new().mode(0o700).create(&directory).map_err(text)?;
             let omit =
                 self.lookup(&files.host, "rr_salvage_omit").map_err(|it| it.in_one_line())?;
-            let (screen, omit) = (Screen::new(OutputForm::Human, 0), names(omit.as_ref()));
-            let work = Work { session: self, pool, files, screen, directory, omit };
+            let work = Work { session: self, pool, files, directory, omit: names(omit.as_ref()) };
             let result = work.salvage(status).await;
-            work.screen.idle();
+            self.console.idle();
             result.map(|result| (result, temporary))
         };
         match built.await {
@@ -78,7 +74,7 @@ impl Session {
 impl Work<'_> {
     async fn copier(&self, host: &str) -> Result<Copier<'_>, String> {
         let connection = self.pool.connect(host).await.map_err(text)?;
-        Ok(Copier { connection, run_as: self.pool.run_as(host), screen: &self.screen })
+        Ok(Copier { connection, run_as: self.pool.run_as(host), console: &*self.session.console })
     }
 
     /// Runs `work` on a thread of its own, so that the connections stay alive.
@@ -87,7 +83,7 @@ impl Work<'_> {
         work: impl FnOnce(&Path, Options<'_>) -> T + Send + 'static,
     ) -> Result<T, String> {
         let (directory, omit, progress) =
-            (self.directory.clone(), self.omit.clone(), self.screen.meter());
+            (self.directory.clone(), self.omit.clone(), self.session.console.meter());
         let work = move || work(&directory, Options { omit: &omit, progress: &progress });
         tokio::task::spawn_blocking(work).await.map_err(text)
     }
@@ -99,7 +95,7 @@ impl Work<'_> {
         let Files { host, paths, is_sqlite, .. } = self.files;
         let (fingerprint, bytes) =
             self.copier(host).await?.copy_all(self.files, &self.directory).await?;
-        self.screen.moving(&format!("Reading the data of {host}"), Some(bytes));
+        self.session.console.moving(&format!("Reading the data of {host}"), Some(bytes));
         let (result, members) = if *is_sqlite {
             (self.blocking(of_sqlite).await?, None)
         } else {
@@ -145,7 +141,7 @@ impl Work<'_> {
                 }
             }
         }
-        self.screen.moving("Writing the salvaged database", None);
+        self.session.console.moving("Writing the salvaged database", None);
         self.blocking(|directory, options| {
             let path = directory.join("salvaged.db");
             let file =
@@ -197,11 +193,11 @@ impl Work<'_> {
 
     /// Returns the path of a copy on this machine, and its name for the operator.
     async fn fetch(&self, base: Base, number: usize) -> Result<Option<(PathBuf, String)>, String> {
-        match (base, &*self.session.repair_source) {
+        match (base, &self.session.repair_source) {
             (Base::File(None, path), _) => Ok(Some((PathBuf::from(&path), path))),
             (Base::File(Some(host), path), _) => {
                 let to = self.directory.join(format!("copy-{number}"));
-                self.screen.moving(&format!("Copying {path} from {host}"), None);
+                self.session.console.moving(&format!("Copying {path} from {host}"), None);
                 self.copier(&host).await?.copy(&path, &to).await?;
                 Ok(Some((to, format!("{path} on {host}"))))
             }

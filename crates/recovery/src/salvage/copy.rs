@@ -1,6 +1,6 @@
 //! Copies a datastore's files to this machine.
 
-use crate::screen::Screen;
+use rrecover_backup::Console;
 use rrecover_base::quote;
 use rrecover_formats::sqlite;
 use rrecover_model::script::{PREAMBLE, variables};
@@ -75,7 +75,7 @@ impl Files {
 pub(super) struct Copier<'a> {
     pub(super) connection: Arc<dyn Connection>,
     pub(super) run_as: Option<RunAs>,
-    pub(super) screen: &'a Screen,
+    pub(super) console: &'a dyn Console,
 }
 
 struct Metered<'a, F>(&'a File, F);
@@ -105,7 +105,7 @@ impl Copier<'_> {
                 Some((words.next()?.parse::<u64>().ok()?, words.nth(1)?))
             });
             let bytes = listed.clone().map(|(bytes, _)| bytes).sum();
-            self.screen.moving(&format!("Copying the data of {}", files.host), Some(bytes));
+            self.console.moving(&format!("Copying the data of {}", files.host), Some(bytes));
             if !files.is_sqlite {
                 // An earlier attempt may have copied a segment that is now purged.
                 let _ = std::fs::remove_dir_all(into.join("log"));
@@ -145,7 +145,7 @@ impl Copier<'_> {
                 None => format!("cat -- {}", quote(path)),
                 Some(block) => format!("dd if={} bs={BLOCK} skip={block}", quote(path)),
             };
-            let file = Metered(&file, self.screen.meter());
+            let file = Metered(&file, self.console.meter());
             save_output(&*self.connection, self.run_as.clone(), script, file).await.map(drop)
         };
         around_bad_blocks(&file, read).await.map_err(|why| format!("cannot copy {path}: {why}"))

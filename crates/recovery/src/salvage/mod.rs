@@ -48,7 +48,7 @@ impl Session {
         wanted: &WantedCluster,
         status: &mut ClusterStatus,
     ) {
-        *self.repair_source = Some(Arc::new(source));
+        self.repair_source = Some(Arc::new(source));
         let all = self.examined.get_mut().unwrap_or_else(PoisonError::into_inner);
         let before = all.len();
         all.retain(|it| it.salvage.found.as_ref().is_none_or(|found| found.holes.is_none()));

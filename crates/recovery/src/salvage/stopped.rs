@@ -1,10 +1,8 @@
 //! Reads a copy of a member's files on this machine, where no etcd on its host can read them.
 
 use super::copy::{Copier, Files};
-use crate::screen::Screen;
-use rrecover_backup::Temporary;
+use rrecover_backup::{Console, Temporary};
 use rrecover_model::status::{EtcdHost, Member};
-use rrecover_options::shared::OutputForm;
 use rrecover_salvage::{Error, Options, etcd};
 use rrecover_ssh::{Connection, RunAs};
 use std::fs::File;
@@ -18,10 +16,12 @@ use std::sync::Arc;
 pub async fn logged_members(
     connection: Arc<dyn Connection>,
     run_as: Option<RunAs>,
+    console: &dyn Console,
     etcd: &EtcdHost,
 ) -> Result<Vec<Member>, String> {
     let files = Files::of_etcd(connection.host(), etcd, &etcd.data.path);
-    let members = read(connection, run_as, &files, |member, log| Ok(member.members(log)?)).await?;
+    let members =
+        read(connection, run_as, console, &files, |member, log| Ok(member.members(log)?)).await?;
     members.ok_or_else(|| format!("the write-ahead log in {} has a gap", etcd.data.path))
 }
 
@@ -32,26 +32,27 @@ pub async fn logged_members(
 pub(crate) async fn write_snapshot(
     connection: Arc<dyn Connection>,
     run_as: Option<RunAs>,
+    console: &dyn Console,
     path: &str,
     file: File,
 ) -> Result<(), String> {
     let files = Files::of_etcd(connection.host(), &EtcdHost::default(), path);
     let write = move |member: etcd::Member, _: &Path| member.write(&file, Options::default());
-    read(connection, run_as, &files, write).await?.doubt.map_or(Ok(()), Err)
+    read(connection, run_as, console, &files, write).await?.doubt.map_or(Ok(()), Err)
 }
 
 /// Copies the files, and calls `work` with the member and the directory of its log.
 async fn read<T: Send + 'static>(
     connection: Arc<dyn Connection>,
     run_as: Option<RunAs>,
+    console: &dyn Console,
     files: &Files,
     work: impl FnOnce(etcd::Member, &Path) -> Result<T, Error> + Send + 'static,
 ) -> Result<T, String> {
     let directory = Temporary::new().map_err(|failure| failure.message)?;
-    let screen = Screen::new(OutputForm::Human, 0);
-    let copier = Copier { connection, run_as, screen: &screen };
+    let copier = Copier { connection, run_as, console };
     let copied = copier.copy_all(files, directory.path()).await;
-    screen.idle();
+    console.idle();
     copied?;
     let read = move || {
         let (database, log) = (directory.path().join("db"), directory.path().join("log"));

@@ -3,16 +3,12 @@
 use super::cluster::{Cluster, name};
 use super::operator::Watcher;
 use crate::catalog::Modules;
-use crate::{Answer, Given, Operator, Run, RunOptions, Selection, Session};
+use crate::{Answer, Operator, Run, RunOptions, Selection, Session};
 use rrecover_base::error::Failure;
-use rrecover_base::redact::{Redactor, Secret};
 use rrecover_playbook::inventory::{Inventory, Sources};
-use rrecover_playbook::plan::HostScopes;
 use rrecover_playbook::playbook::{Means, load_text};
 use rrecover_playbook::vault::Vault;
-use rrecover_ssh::Defaults;
-use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// The order of a recovery, with steps that only the cluster on paper knows.
@@ -140,35 +136,9 @@ impl Case {
             extra_vars: self.extra.iter().map(ToString::to_string).collect(),
             ..Sources::default()
         };
-        let inventory = Arc::new(Inventory::load(&sources).unwrap());
-        let run_id = rrecover_playbook::journal::new_id();
-        Session {
-            scopes: HostScopes::new(&inventory, &run_id),
-            inventory,
-            sources: sources.inventory,
-            run_id,
-            redactor: Redactor::default(),
-            forks: 5,
-            roles_path: Vec::new(),
-            defaults: Defaults::default(),
-            configured: serde_json::Map::new(),
-            given: Given::default(),
-            routes: OnceLock::new(),
-            not_read: None,
-            ask_secret: |_| Ok(Secret::new("")),
-            snapshot_origin: None,
-            kept_database: None,
-            becomes_once: false,
-            cluster: String::new(),
-            backups: rrecover_backup::Settings::default(),
-            survey: AssertUnwindSafe::default(),
-            repair_source: AssertUnwindSafe(None),
-            past: std::sync::Mutex::default(),
-            examined: std::sync::Mutex::default(),
-            confirmed_repairs: Vec::new(),
-            patience: crate::Patience::new(None, |_| ()),
-            second: Duration::from_millis(20),
-        }
+        let inventory = Inventory::load(&sources).unwrap();
+        let session = Session::new(inventory, sources.inventory, crate::SessionOptions::default());
+        Session { cluster: String::new(), second: Duration::from_millis(20), ..session }
     }
 
     pub(super) fn load(self) -> Result<(Run, Self, Arc<Watcher>), Failure> {
@@ -184,7 +154,7 @@ impl Case {
         let operator = Arc::new(std::mem::take(&mut this.operator));
         let heard: Arc<dyn Operator> = Arc::clone(&operator) as Arc<_>;
         let selection = this.selection.clone();
-        let mut run = Run::through(session, vec![playbook], selection, this.options, heard)?;
+        let mut run = Run::new(session, vec![playbook], selection, this.options, heard)?;
         run.journals = Some(this.journals.path().to_owned());
         Ok((run, this, operator))
     }

@@ -288,7 +288,14 @@ impl Search<'_> {
             let local = local.map_err(|error| error.to_string())?;
             let connection = pool.connect(&item.host).await.map_err(|error| error.to_string())?;
             let file = local.reopen().map_err(|error| error.to_string())?;
-            write_snapshot(connection, pool.run_as(&item.host), &item.path, file).await?;
+            write_snapshot(
+                connection,
+                pool.run_as(&item.host),
+                &*self.with.session.console,
+                &item.path,
+                file,
+            )
+            .await?;
             let file = inspect(local.path()).map_err(|error| error.to_string())?;
             Ok::<_, String>(Candidate { file, origin: origin.clone(), fetched: Some(local) })
         };

@@ -173,7 +173,7 @@ impl Undo<'_> {
             database.and(temporary.as_ref()).map(|it| it.path().display().to_string());
         let playbooks = vec![format!("{UNDO}{}", self.id())];
         let selection = Selection { playbooks, ..Selection::default() };
-        let mut run = Run::through(session, vec![playbook], selection, options, operator)?;
+        let mut run = Run::new(session, vec![playbook], selection, options, operator)?;
         (run.state, run.remarks) = (state, remarks);
         run.brings_fault_back =
             self.operation.attempts().any(|it| !it.repairs.is_empty() || it.salvage.is_some());

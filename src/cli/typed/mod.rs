@@ -28,7 +28,7 @@ struct Typed {
 static TYPED: OnceLock<Typed> = OnceLock::new();
 
 /// Keeps the command line of this process for the messages to come.
-pub fn remember(grammar: Command, arguments: impl IntoIterator<Item = OsString>) {
+pub(crate) fn remember(grammar: Command, arguments: impl IntoIterator<Item = OsString>) {
     let words = arguments.into_iter().map(|word| word.to_string_lossy().into_owned());
     if let Some(line) = Line::read(&grammar, words.collect()) {
         // Only a second command line could be refused, and a process has one.
@@ -37,7 +37,7 @@ pub fn remember(grammar: Command, arguments: impl IntoIterator<Item = OsString>)
 }
 
 /// Keeps these variables out of the commands to come.
-pub fn leave_out(variables: Vec<String>) {
+pub(crate) fn leave_out(variables: Vec<String>) {
     if let Some(typed) = TYPED.get() {
         // A process looks at its variables once.
         let _ = typed.unread.set(variables);
@@ -45,19 +45,19 @@ pub fn leave_out(variables: Vec<String>) {
 }
 
 /// The inventories that a command line names, as they were typed.
-pub fn inventories(grammar: &Command, arguments: &[String]) -> Vec<String> {
+pub(crate) fn inventories(grammar: &Command, arguments: &[String]) -> Vec<String> {
     values(grammar, arguments, "inventory")
 }
 
 /// The values that a command line gives to the argument with this ID, as they were typed.
-pub fn values(grammar: &Command, arguments: &[String], id: &str) -> Vec<String> {
+pub(crate) fn values(grammar: &Command, arguments: &[String], id: &str) -> Vec<String> {
     let line = Line::read(grammar, arguments.to_vec()).unwrap_or_default();
     line.given.get(id).cloned().unwrap_or_default().concat()
 }
 
 /// The arguments of this process for the undo of `run`, with the inventory, variables and connection options of that
 /// run's own command line. Typed options win.
-pub fn undoing(run: &str, earlier: &Invocation) -> Option<Vec<String>> {
+pub(crate) fn undoing(run: &str, earlier: &Invocation) -> Option<Vec<String>> {
     let Typed { grammar, line, .. } = TYPED.get()?;
     let old = Line::read(grammar, earlier.arguments.clone())?;
     let mut whole = old.inherited_by(grammar, line, |name| earlier.variables.contains_key(name))?;
@@ -70,12 +70,12 @@ pub fn undoing(run: &str, earlier: &Invocation) -> Option<Vec<String>> {
 }
 
 /// The text with its commands completed.
-pub fn complete(text: &str) -> String {
+pub(crate) fn complete(text: &str) -> String {
     TYPED.get().map_or_else(|| text.to_owned(), |typed| typed.text(text, false))
 }
 
 /// The same for every text of a value.
-pub fn complete_value(value: &mut Value) {
+pub(crate) fn complete_value(value: &mut Value) {
     match value {
         Value::String(text) => *text = complete(text),
         Value::Array(items) => items.iter_mut().for_each(complete_value),
@@ -85,7 +85,7 @@ pub fn complete_value(value: &mut Value) {
 }
 
 /// A failure as it is shown: options in its hints are added to the command that failed.
-pub fn failure(failure: &Failure) -> String {
+pub(crate) fn failure(failure: &Failure) -> String {
     let text = failure.to_string();
     // After a usage error the command itself is wrong: it would be repeated with its mistake.
     let options = failure.kind != Kind::Usage;
@@ -93,7 +93,7 @@ pub fn failure(failure: &Failure) -> String {
 }
 
 /// An event as it is shown.
-pub fn event(mut event: Event) -> Event {
+pub(crate) fn event(mut event: Event) -> Event {
     match &mut event {
         Event::Notice { message } => *message = complete(message),
         Event::Verified { findings, .. } => {

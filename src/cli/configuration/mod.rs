@@ -16,11 +16,9 @@ use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use table::{Meaning, SETTINGS, Setting};
 
-pub use super::sources::VaultArgs;
-
 /// What is set outside of the command line, checked.
 #[derive(Debug, Default)]
-pub struct Configuration {
+pub(crate) struct Configuration {
     /// By the first place of each setting in `ansible.cfg`.
     set: HashMap<(&'static str, &'static str), Set>,
     own_inventory: Option<String>,
@@ -63,20 +61,20 @@ impl Set {
 
 impl Configuration {
     /// Reads this process's environment, and the `ansible.cfg` that counts in its directory.
-    pub fn of_process() -> Result<Self, Problems> {
+    pub(crate) fn of_process() -> Result<Self, Problems> {
         let mut configuration = Self::what_can_be_read();
         let refused = configuration.refused();
         refused.or(configuration)
     }
 
     /// Like [`Self::of_process`], but never fails: [`Self::refused`] returns the errors. For read-only commands.
-    pub fn what_can_be_read() -> Self {
+    pub(crate) fn what_can_be_read() -> Self {
         let directory = std::env::current_dir().unwrap_or_default();
         Self::load(&|name| std::env::var(name).ok(), &directory)
     }
 
     /// Mistakes, and settings that would change the meaning of a run and are not supported.
-    pub fn refused(&mut self) -> Problems {
+    pub(crate) fn refused(&mut self) -> Problems {
         std::mem::take(&mut self.refused)
     }
 
@@ -161,7 +159,7 @@ impl Configuration {
     }
 
     /// A setting that is a list of paths, separated by colons.
-    pub fn paths(&self, section: &'static str, key: &'static str) -> Vec<PathBuf> {
+    pub(crate) fn paths(&self, section: &'static str, key: &'static str) -> Vec<PathBuf> {
         let Some(set) = self.get(section, key) else { return Vec::new() };
         let parts = set.text().split(':').map(str::trim).filter(|part| !part.is_empty());
         parts.map(|part| self.resolve(part, &set.base)).collect()

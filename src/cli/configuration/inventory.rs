@@ -1,8 +1,8 @@
 //! Resolves the default inventory, the files to ignore in inventory directories, and the vault passwords.
 
 use super::Configuration;
-use crate::secret::{ask_secret, once};
-use crate::sources::{SourceArgs, VaultArgs};
+use crate::cli::options::secret::{ask_secret, once};
+use crate::cli::options::sources::{SourceArgs, VaultArgs};
 use regex::Regex;
 use rrecover_base::error::{Failure, Problem};
 use rrecover_base::redact::Redactor;
@@ -16,7 +16,7 @@ const SYSTEM_ROLES: [&str; 2] = ["/usr/share/ansible/roles", "/etc/ansible/roles
 
 impl SourceArgs {
     /// The sources as given, or the default inventory; variables beside these playbooks count too.
-    pub fn sources(
+    pub(crate) fn sources(
         &self,
         playbook_dirs: Vec<PathBuf>,
         configuration: &Configuration,
@@ -40,7 +40,7 @@ impl SourceArgs {
 impl Configuration {
     /// The inventory of `RRECOVER_INVENTORY`, else `ANSIBLE_INVENTORY`, else of `ansible.cfg`, else
     /// `./inventory`.
-    pub fn inventory(&self) -> Result<Vec<String>, Problem> {
+    pub(crate) fn inventory(&self) -> Result<Vec<String>, Problem> {
         if let Some(own) = &self.own_inventory {
             return Ok(vec![own.clone()]);
         }
@@ -62,7 +62,7 @@ impl Configuration {
     }
 
     /// Where roles are looked for beside the playbook's own: what is set, else Ansible's places.
-    pub fn roles_path(&self) -> Vec<PathBuf> {
+    pub(crate) fn roles_path(&self) -> Vec<PathBuf> {
         let set = self.paths("defaults", "roles_path");
         if !set.is_empty() {
             return set;
@@ -72,7 +72,7 @@ impl Configuration {
     }
 
     /// What is left out of directories: the ends of names in place of the usual ones, and patterns.
-    pub fn ignored(&self) -> Result<Ignored, Problem> {
+    pub(crate) fn ignored(&self) -> Result<Ignored, Problem> {
         let ends = self.words("defaults", "inventory_ignore_extensions");
         let patterns = self.words("defaults", "inventory_ignore_patterns").unwrap_or_default();
         let patterns = patterns.iter().map(String::as_str).chain([NOT_INVENTORIES]);
@@ -88,7 +88,7 @@ impl Configuration {
 
     /// What opens encrypted files and values: `vault_identity_list`, then what the command line
     /// names, then `vault_password_file`, then the terminal.
-    pub fn vault(&self, args: &VaultArgs, redactor: &Redactor) -> Result<Vault, Failure> {
+    pub(crate) fn vault(&self, args: &VaultArgs, redactor: &Redactor) -> Result<Vault, Failure> {
         let (listed, base) = self.words_and_base("defaults", "vault_identity_list");
         let mut identities: Vec<Identity> =
             listed.iter().map(|text| self.identity(text, &base).optional()).collect();

@@ -1,10 +1,13 @@
 //! Defines the options that several subcommands share.
 
-use super::secret::{ask_secret, once};
-use super::sources::SourceArgs;
+pub(super) mod secret;
+pub(super) mod sources;
+
 use clap::{Args, ValueEnum};
 use rrecover_base::error::{Failure, Problem};
 use rrecover_base::redact::Secret;
+use secret::{ask_secret, once};
+use sources::SourceArgs;
 use std::path::PathBuf;
 
 /// The heading of the connection options in the help.
@@ -13,7 +16,7 @@ const CONNECTION: &str = "Connection";
 /// Which hosts, and how they are reached.
 #[derive(Debug, Clone, Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a switch of the command line")]
-pub struct TargetOptions {
+pub(crate) struct TargetOptions {
     /// Inventory and variables.
     #[command(flatten)]
     pub sources: SourceArgs,
@@ -69,7 +72,7 @@ pub struct TargetOptions {
 
 impl TargetOptions {
     /// The connection variables that `--ssh-common-args` and `--ssh-extra-args` stand for.
-    pub fn ssh_args(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
+    pub(crate) fn ssh_args(&self) -> impl Iterator<Item = (String, serde_json::Value)> {
         let given =
             [("common", &self.ssh_common_args), ("extra", &self.ssh_extra_args)].into_iter();
         given.filter_map(|(kind, args)| {
@@ -80,7 +83,7 @@ impl TargetOptions {
 
 /// What of the playbooks is run, and where.
 #[derive(Debug, Clone, Args)]
-pub struct Selection {
+pub(crate) struct Selection {
     /// Built-in playbooks (see `rrecover playbooks`) or paths to your own. After the name of a built-in one,
     /// `--help` shows its purpose, variables and examples.
     #[arg(required = true, value_name = "PLAYBOOK")]
@@ -101,7 +104,7 @@ pub struct Selection {
 
 impl Selection {
     /// All of one playbook.
-    pub fn of(playbook: String) -> Self {
+    pub(crate) fn of(playbook: String) -> Self {
         Self {
             playbooks: vec![playbook],
             limit: None,
@@ -112,9 +115,16 @@ impl Selection {
     }
 }
 
+impl From<&Selection> for rrecover_recovery::Selection {
+    fn from(typed: &Selection) -> Self {
+        let Selection { playbooks, limit, tags, skip_tags, start_at_task } = typed.clone();
+        Self { playbooks, limit, tags, skip_tags, start_at_task }
+    }
+}
+
 /// How to switch to another user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum BecomeMethod {
+pub(crate) enum BecomeMethod {
     /// `sudo`.
     Sudo,
     /// `su`.
@@ -125,7 +135,7 @@ pub enum BecomeMethod {
 
 /// What to do with host keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum HostKeys {
+pub(crate) enum HostKeys {
     /// Only keys that are in `known_hosts`.
     Strict,
     /// Also keys of new hosts, which are added to `known_hosts`; changed keys are refused.
@@ -134,7 +144,7 @@ pub enum HostKeys {
 
 /// The form of the output.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum OutputForm {
+pub(crate) enum OutputForm {
     /// Human-readable text.
     Human,
     /// One JSON object per line.
@@ -142,7 +152,7 @@ pub enum OutputForm {
 }
 
 /// Asks on the terminal without showing what is typed.
-pub fn ask(prompt: &str) -> Result<Secret, Failure> {
+pub(crate) fn ask(prompt: &str) -> Result<Secret, Failure> {
     once(prompt, ask_secret).map_err(|error| {
         Problem::new(format!("cannot ask for a password: {error}"))
             .hint("use `--become-password-file FILE`, or run on a terminal")

@@ -1,17 +1,17 @@
 //! Handles all output and prompts of a command, in the selected output format.
 
-use crate::{Answer, Operator, RunOptions};
+use crate::cli::options::OutputForm;
+use crate::cli::options::secret::ask_secret;
+use crate::cli::typed;
 use async_trait::async_trait;
-use rrecover_backup::Console;
+use rrecover_backup::{Console, Meter};
 use rrecover_base::error::Failure;
 use rrecover_base::redact::Redactor;
 use rrecover_model::decision::{Decision, Diagnosis};
-pub use rrecover_options::secret::ask_secret;
-use rrecover_options::shared::OutputForm;
-use rrecover_options::typed;
 use rrecover_playbook::event::Event;
 use rrecover_playbook::exec::EventSink;
 use rrecover_playbook::plan::{self, Plan};
+use rrecover_recovery::{Answer, Operator, RunOptions};
 use rrecover_report::{self as report, Human, Json, Progress, Reporter, Results, Style, Terminal};
 use std::io::{BufRead, IsTerminal, Write};
 use std::process::ExitCode;
@@ -21,7 +21,7 @@ use std::time::{Duration, Instant};
 use tokio::signal::unix::{SignalKind, signal};
 
 /// The operator's screen, or the program that reads instead.
-pub struct Screen {
+pub(crate) struct Screen {
     terminal: Mutex<Terminal>,
     reporter: Mutex<Box<dyn Reporter>>,
     form: OutputForm,
@@ -43,7 +43,7 @@ impl std::fmt::Debug for Screen {
 
 impl Screen {
     /// The process's own.
-    pub fn new(form: OutputForm, verbosity: u8) -> Self {
+    pub(crate) fn new(form: OutputForm, verbosity: u8) -> Self {
         let reporter: Box<dyn Reporter> = match form {
             OutputForm::Human => Box::new(Human::new(process_terminal(), verbosity)),
             OutputForm::Json => Box::new(Json::new(process_terminal())),
@@ -55,7 +55,7 @@ impl Screen {
     }
 
     /// The process's own, for the results of a single command: they are what stdout is for.
-    pub fn of_results(form: OutputForm) -> Self {
+    pub(crate) fn of_results(form: OutputForm) -> Self {
         let screen = Self::new(form, 0);
         if form == OutputForm::Human {
             let reporter: Box<dyn Reporter> = Box::new(Results::new(process_terminal()));
@@ -65,63 +65,58 @@ impl Screen {
     }
 
     /// Whether a person reads.
-    pub fn is_human(&self) -> bool {
+    pub(crate) fn is_human(&self) -> bool {
         self.form == OutputForm::Human
     }
 
     /// Writes the result to stdout.
-    pub fn result(&self, text: &str) {
+    pub(crate) fn result(&self, text: &str) {
         if !text.is_empty() {
             self.terminal().result(text.trim_end_matches('\n'));
         }
     }
 
     /// Writes a result that people read to stdout.
-    pub fn page(&self, text: &str) {
+    pub(crate) fn page(&self, text: &str) {
         if !text.is_empty() {
             self.terminal().page(text.trim_end_matches('\n'));
         }
     }
 
     /// Writes a message to stderr, completing the commands in it so that they can be pasted.
-    pub fn talk(&self, text: &str) {
+    pub(crate) fn talk(&self, text: &str) {
         self.terminal().talk(typed::complete(text).trim_end_matches('\n'));
     }
 
     /// Like [`Screen::talk`], but only for human output; JSON output has events instead.
-    pub fn talk_to_people(&self, text: &str) {
+    pub(crate) fn talk_to_people(&self, text: &str) {
         if self.is_human() {
             self.talk(text);
         }
     }
 
     /// Shows the progress of the transfer `what` until [`Screen::idle`]; `of` is its size, if known.
-    pub fn moving(&self, what: &str, of: Option<u64>) {
+    pub(crate) fn moving(&self, what: &str, of: Option<u64>) {
         self.terminal().moving(what, of);
     }
 
-    /// Returns a callback that adds transferred bytes to the progress display.
-    pub fn meter(&self) -> impl Fn(u64) + Send + Sync + use<> {
-        self.terminal().meter()
-    }
-
     /// Clears the progress display.
-    pub fn idle(&self) {
+    pub(crate) fn idle(&self) {
         self.terminal().idle();
     }
 
     /// How text on stderr is painted.
-    pub fn style(&self) -> Style {
+    pub(crate) fn style(&self) -> Style {
         self.terminal().style()
     }
 
     /// How text on stdout is painted.
-    pub fn result_style(&self) -> Style {
+    pub(crate) fn result_style(&self) -> Style {
         self.terminal().result_style()
     }
 
     /// Says why the command did not end well, and gives its exit code.
-    pub fn fail(&self, failure: &Failure) -> ExitCode {
+    pub(crate) fn fail(&self, failure: &Failure) -> ExitCode {
         self.idle();
         self.talk(&typed::failure(failure));
         ExitCode::from(failure.kind.exit_code())
@@ -161,6 +156,10 @@ impl Console for Screen {
 
     fn moving(&self, what: &str, of: Option<u64>) {
         self.moving(what, of);
+    }
+
+    fn meter(&self) -> Meter {
+        Box::new(self.terminal().meter())
     }
 
     fn idle(&self) {
@@ -305,13 +304,13 @@ fn process_terminal() -> Terminal {
 }
 
 /// What keeps the secrets of this process from being shown, wherever something is written.
-pub fn redactor() -> Redactor {
+pub(crate) fn redactor() -> Redactor {
     static REDACTOR: LazyLock<Redactor> = LazyLock::new(Redactor::default);
     REDACTOR.clone()
 }
 
 /// Standard error for what is logged.
-pub struct Log;
+pub(crate) struct Log;
 
 impl Write for Log {
     fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {

@@ -7,7 +7,7 @@ const HEADING: &str = "Inventory";
 
 /// Where the inventory and the variables come from.
 #[derive(Debug, Clone, Default, clap::Args)]
-pub struct SourceArgs {
+pub(crate) struct SourceArgs {
     /// Inventory file, directory or script, or a comma-separated list of hosts; may be repeated
     #[arg(short, long = "inventory", value_name = "INVENTORY", help_heading = HEADING)]
     pub inventory: Vec<String>,
@@ -22,7 +22,7 @@ pub struct SourceArgs {
 /// What the command line says about vault passwords.
 #[derive(Debug, Clone, Default, clap::Args)]
 #[group(id = "vault")]
-pub struct VaultArgs {
+pub(crate) struct VaultArgs {
     /// Vault password for an ID: `ID@FILE`, `ID@prompt` or `FILE`; may be repeated
     #[arg(long, value_name = "ID@SOURCE", help_heading = HEADING)]
     pub vault_id: Vec<String>,

@@ -1,8 +1,8 @@
 //! Resolves the connection options that apply where a host's variables do not set them.
 
 use super::Configuration;
-use crate::secret::once;
-use crate::shared::{BecomeMethod, HostKeys, TargetOptions, ask};
+use crate::cli::options::secret::once;
+use crate::cli::options::{BecomeMethod, HostKeys, TargetOptions, ask};
 use rrecover_base::error::{Failure, Kind, Problem};
 use rrecover_base::redact::Secret;
 use rrecover_ssh::{Defaults, HostKeyPolicy, Jump, RunAsMethod};
@@ -24,7 +24,7 @@ const VARIABLES: [(&str, &str, &str); 4] = [
 impl Configuration {
     /// Takes each option from the command line, else the configuration, else its default. Prompts for
     /// passwords where that is requested.
-    pub fn defaults(&self, options: &TargetOptions) -> Result<Defaults, Failure> {
+    pub(crate) fn defaults(&self, options: &TargetOptions) -> Result<Defaults, Failure> {
         let environment = Defaults::of_environment();
         let escalation = "privilege_escalation";
         let jump = match &options.jump {
@@ -57,7 +57,7 @@ impl Configuration {
     }
 
     /// How many hosts at a time.
-    pub fn forks(&self, options: &TargetOptions) -> Result<usize, Problem> {
+    pub(crate) fn forks(&self, options: &TargetOptions) -> Result<usize, Problem> {
         let configured = self.number::<u16>("defaults", "forks")?;
         let forks = options.forks.or(configured).map_or(FORKS, usize::from);
         if forks == 0 {
@@ -67,7 +67,7 @@ impl Configuration {
     }
 
     /// What stands in for the connection variables that a host does not have.
-    pub fn connection_vars(&self) -> Map<String, Value> {
+    pub(crate) fn connection_vars(&self) -> Map<String, Value> {
         let set = VARIABLES.iter().filter_map(|(section, key, variable)| {
             Some(((*variable).to_owned(), Value::from(self.text(section, key)?)))
         });

@@ -1,27 +1,26 @@
-//! Loads the configuration, vault passwords and inventory for a command.
+//! Loads the configuration, vault passwords, inventory and playbooks of a command.
 
+use super::options::Selection;
+use super::options::secret::ask_secret;
 use super::screen::Screen;
-pub use crate::Session;
-use crate::catalog::Modules;
-use crate::{Given, Patience};
-use rrecover_base::error::Failure;
+use crate::cli::configuration::Configuration;
+use crate::cli::options::{OutputForm, TargetOptions};
+use rrecover_base::error::{Failure, Problems};
 use rrecover_base::redact::Redactor;
+use rrecover_inventory::kubespray;
 use rrecover_inventory::wanted::names;
-use rrecover_inventory::{distribution, kubespray};
 use rrecover_model::decision::REPAIR;
-use rrecover_options::configuration::Configuration;
-use rrecover_options::shared::{OutputForm, TargetOptions};
 use rrecover_playbook::inventory::{Inventory, Variable, Variables, extra_variables};
-use rrecover_playbook::plan::HostScopes;
-use rrecover_playbook::playbook::Means;
+use rrecover_playbook::playbook::{self, Means, Playbook};
 use rrecover_playbook::vault::Vault;
-use std::panic::AssertUnwindSafe;
+use rrecover_recovery::catalog::Modules;
+use rrecover_recovery::{Given, Run, RunOptions, Session, SessionOptions};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// What is needed to read files: what is configured, and what opens what is encrypted.
-pub struct Opening {
+pub(crate) struct Opening {
     configuration: Configuration,
     redactor: Redactor,
     vault: Vault,
@@ -33,12 +32,12 @@ pub struct Opening {
 
 impl Opening {
     /// Asks for the vault passwords that the options say are asked for.
-    pub fn of(options: &TargetOptions) -> Result<Self, Failure> {
+    pub(crate) fn of(options: &TargetOptions) -> Result<Self, Failure> {
         Self::with(Configuration::of_process()?, options, false)
     }
 
     /// The same for a command that changes nothing: mistakes in files are named and do not end it.
-    pub fn for_diagnosis(options: &TargetOptions) -> Result<Self, Failure> {
+    pub(crate) fn for_diagnosis(options: &TargetOptions) -> Result<Self, Failure> {
         Self::with(Configuration::what_can_be_read(), options, true)
     }
 
@@ -54,12 +53,12 @@ impl Opening {
     }
 
     /// A variable of `-e`, in any of its forms: `NAME=VALUE`, JSON or a file.
-    pub fn extra(&self, name: &str) -> Option<&Variable> {
+    pub(crate) fn extra(&self, name: &str) -> Option<&Variable> {
         self.extra.get(name)
     }
 
     /// What playbooks are loaded with.
-    pub fn means(&self) -> Means {
+    pub(crate) fn means(&self) -> Means {
         let text = |(name, variable): (&String, &Variable)| {
             Some((name.clone(), variable.value.as_str()?.to_owned()))
         };
@@ -70,26 +69,47 @@ impl Opening {
             named: self.extra.iter().filter_map(text).collect(),
         }
     }
-}
 
-/// Says why an inventory may have no hosts, or lack variables.
-pub fn explain_gaps(inventory: &Inventory) {
-    for skipped in inventory.skipped() {
-        tracing::warn!("warning: the inventory has no hosts; {skipped}");
+    /// Loads the playbooks and the inventory. Nothing is contacted.
+    pub(crate) fn load(
+        self,
+        target: &TargetOptions,
+        selection: &Selection,
+        options: RunOptions,
+        screen: Arc<Screen>,
+    ) -> Result<Run, Failure> {
+        let mut problems = Problems::default();
+        let mut playbooks = Vec::new();
+        for name in &selection.playbooks {
+            playbooks.extend(problems.take(playbook::load(name, self.means())));
+        }
+        self.run(problems.or(playbooks)?, target, selection, options, screen)
     }
-    for sentence in inventory.variables_not_read() {
-        tracing::warn!("warning: {sentence}");
-    }
-}
 
-impl Session {
+    /// Loads the inventory for playbooks that are loaded. Nothing is contacted.
+    pub(crate) fn run(
+        self,
+        playbooks: Vec<Playbook>,
+        target: &TargetOptions,
+        selection: &Selection,
+        options: RunOptions,
+        screen: Arc<Screen>,
+    ) -> Result<Run, Failure> {
+        let plays = playbooks.iter().flat_map(Playbook::plays);
+        let directories = plays.filter_map(|play| play.directory.clone()).collect();
+        let session = self.session(target, directories)?;
+        let run = Run::new(session, playbooks, selection.into(), options, screen)?;
+        super::typed::leave_out(run.unread.clone());
+        Ok(run)
+    }
+
     /// Loads the inventory and asks for the passwords that the options say are asked for.
-    pub fn load(
-        opening: Opening,
+    pub(crate) fn session(
+        self,
         options: &TargetOptions,
         playbook_dirs: Vec<PathBuf>,
-    ) -> Result<Self, Failure> {
-        let Opening { mut configuration, redactor, vault, only_looks, .. } = opening;
+    ) -> Result<Session, Failure> {
+        let Self { mut configuration, redactor, vault, only_looks, .. } = self;
         let confirmed_repairs = confirmed_repairs(&options.sources.extra_vars, &vault);
         let sources = options.sources.sources(playbook_dirs, &configuration, vault)?;
         let mut not_read = configuration.refused();
@@ -105,21 +125,12 @@ impl Session {
             loaded => loaded?,
         };
         explain_gaps(&inventory);
-        let inventory = distribution::understood(inventory);
         let defaults = configuration.defaults(options)?;
         for secret in [&defaults.password, &defaults.run_as_password].into_iter().flatten() {
             redactor.add(secret);
         }
-        // The commands that need the backup configuration say why it cannot be read.
-        let backups = rrecover_backup::Settings::of(&sources.inventory).unwrap_or_default();
-        let run_id = rrecover_playbook::journal::new_id();
-        let inventory = Arc::new(inventory);
         let configured = configuration.connection_vars().into_iter().chain(options.ssh_args());
-        Ok(Self {
-            scopes: HostScopes::new(&inventory, &run_id),
-            inventory,
-            sources: sources.inventory,
-            run_id,
+        let options = SessionOptions {
             redactor,
             forks: configuration.forks(options)?,
             roles_path: configuration.roles_path(),
@@ -130,24 +141,24 @@ impl Session {
                 jump: options.jump.is_some(),
             },
             defaults,
-            routes: OnceLock::new(),
-            not_read: only_looks.then(|| Mutex::new(not_read)),
-            ask_secret: super::screen::ask_secret,
-            snapshot_origin: None,
-            kept_database: None,
+            not_read: only_looks.then_some(not_read),
             becomes_once: !options.become_each_command,
-            cluster: backups.name(),
-            backups,
-            survey: AssertUnwindSafe::default(),
-            repair_source: AssertUnwindSafe(None),
-            past: Mutex::default(),
-            examined: Mutex::default(),
             confirmed_repairs,
-            patience: Patience::new(options.probe_timeout.map(Duration::from_secs), |text| {
-                Screen::new(OutputForm::Human, 0).talk(text);
-            }),
-            second: Duration::from_secs(1),
-        })
+            probe_timeout: options.probe_timeout.map(Duration::from_secs),
+            console: Arc::new(Screen::new(OutputForm::Human, 0)),
+            ask_secret,
+        };
+        Ok(Session::new(inventory, sources.inventory, options))
+    }
+}
+
+/// Says why an inventory may have no hosts, or lack variables.
+pub(crate) fn explain_gaps(inventory: &Inventory) {
+    for skipped in inventory.skipped() {
+        tracing::warn!("warning: the inventory has no hosts; {skipped}");
+    }
+    for sentence in inventory.variables_not_read() {
+        tracing::warn!("warning: {sentence}");
     }
 }
 

@@ -2,7 +2,7 @@ use super::*;
 use clap::CommandFactory;
 
 fn typed(line: &str) -> Typed {
-    let grammar = rrecover::cli::Cli::command();
+    let grammar = crate::cli::Cli::command();
     let words = rrecover_playbook::modules::split_words(line).unwrap();
     let line = Line::read(&grammar, words).unwrap();
     Typed { grammar, line, unread: OnceLock::new() }
@@ -115,7 +115,7 @@ fn whole_commands_parse() {
     for text in ["`rrecover backup list`", "`rrecover diagnose`", "`rrecover inventory --graph`"] {
         let shown = hint(line, text);
         let words = rrecover_playbook::modules::split_words(shown.trim_matches('`')).unwrap();
-        assert!(rrecover::cli::Cli::command().try_get_matches_from(words).is_ok(), "{shown}");
+        assert!(crate::cli::Cli::command().try_get_matches_from(words).is_ok(), "{shown}");
     }
 }
 

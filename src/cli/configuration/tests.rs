@@ -106,7 +106,7 @@ fn kubespray_s_own_configuration_works() {
 
 #[test]
 fn every_setting_stands_in_the_reference() {
-    let text = include_str!("../../../../docs/reference/configuration.md");
+    let text = include_str!("../../../docs/reference/configuration.md");
     for setting in SETTINGS {
         let names =
             setting.keys.iter().map(|(_, key)| *key).chain(setting.environment.iter().copied());

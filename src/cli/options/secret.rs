@@ -9,7 +9,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::sync::{Mutex, PoisonError};
 
 /// Asks on the controlling terminal without showing what is typed.
-pub fn ask_secret(prompt: &str) -> std::io::Result<Secret> {
+pub(crate) fn ask_secret(prompt: &str) -> std::io::Result<Secret> {
     without_spinner(|| ask(prompt))
 }
 
