@@ -64,7 +64,8 @@ impl Operator {
             quoted.into_iter().chain(bare).filter_map(|it| self.command(it)).collect();
         let fenced =
             line.split("rr_fence_confirmed=").skip(1).filter_map(|it| it.split([' ', '`']).next());
-        let has_placeholder = ["DIRECTORY", "FILE", "HOST", "NAME", "=ID"]
+        // A drill has no backup.
+        let has_placeholder = ["DIRECTORY", "FILE", "HOST", "NAME", "=ID", "backup.key"]
             .iter()
             .any(|it| commands.concat().contains(it));
         if has_placeholder || fenced.flat_map(hosts_in).any(|host| !self.off.contains(&host)) {

@@ -55,6 +55,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     if has_no_data(&view) {
         no_data::advise(&view, &mut ways);
     }
+    super::unlisted::advise_survivor(&view, &mut ways);
     unfinished::advise(&view, &mut ways);
     ways.into_iter().chain(crate::chain::disks::slow(&view)).map(whole).collect()
 }

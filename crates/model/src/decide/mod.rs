@@ -129,8 +129,9 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
             Ok(Decision { distribution: view.distribution, layout, ..draft.decision(diagnosis) })
         }
         Err(refusal) => {
-            let mut way_out: Vec<String> =
-                last_resort::ways_out(&view, &refusal).iter().map(ToString::to_string).collect();
+            let mut ways = last_resort::ways_out(&view, &refusal);
+            unlisted::advise_survivor(&view, &mut ways);
+            let mut way_out: Vec<String> = ways.iter().map(ToString::to_string).collect();
             if refusal.only_unattended {
                 way_out.push("or leave out `--yes`, and confirm at the prompt".to_owned());
             }

@@ -4,7 +4,8 @@
 use super::draft::RefusalBuilder;
 use crate::chain::confirming;
 use crate::decision::{Remedy, WantedCluster};
-use crate::etcd_view::EtcdView;
+use crate::etcd_view::{EtcdNode, EtcdView};
+use crate::quorum_options::has_no_data;
 use crate::replica::Replica;
 use crate::status::{ClusterStatus, EtcdHost};
 use crate::url::{host, host_of};
@@ -73,6 +74,22 @@ pub(super) fn add_to_inventory(view: &EtcdView<'_>) -> Option<Remedy> {
         format!("add {hosts} to the inventory, then run `rrecover diagnose`: etcd runs there")
             .into(),
     )
+}
+
+/// Adds the advice to complete the inventory if `ways` lose data, and the probed hosts have no data and list no member.
+/// A survivor outside the inventory would then go unseen.
+pub(super) fn advise_survivor(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
+    let mut etcds = view.status.hosts.values().flat_map(|it| &it.etcd);
+    if ways.iter().any(|way| !way.loses.is_empty())
+        && (has_no_data(view) || !view.nodes.iter().any(EtcdNode::reached))
+        && etcds.all(|it| peer_urls(it).next().is_none())
+        && !view.distribution.conventions().single_host
+    {
+        ways.push(
+            "add any other host that ran etcd to the inventory first: its data may have survived"
+                .into(),
+        );
+    }
 }
 
 /// Refuses a restore while such a member accepts connections.

@@ -313,3 +313,20 @@ fn who_is_refused_is_not_started_in_vain() {
     let sentence = diagnosis(&young).sentence;
     assert!(sentence.contains("refuse the certificate of node1 and node2"), "{sentence}");
 }
+
+#[test]
+fn a_restore_is_not_the_only_advice_while_no_host_shows_the_members() {
+    let is_advised = |way: &String| way.starts_with("add any other host that ran etcd");
+    let others_dead = || three().each(&["node2", "node3"], Lab::dead);
+    for (lab, expected) in [
+        (others_dead().dead("node1"), true),
+        (others_dead().reinstalled("node1"), true),
+        (others_dead(), false),
+    ] {
+        assert_eq!(diagnosis(&lab).ways.iter().any(|way| is_advised(&way.what)), expected);
+        assert_eq!(
+            super::decided(&lab).is_err_and(|it| it.way_out.iter().any(is_advised)),
+            expected
+        );
+    }
+}
