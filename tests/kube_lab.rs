@@ -11,7 +11,7 @@ mod docker;
 mod support;
 
 use docker::objects;
-use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Topology};
+use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Flavour, Topology};
 use rrecover_lab::{DataDirectory, Fault, Kubernetes, KubernetesRelease, Lab, Power, Spec};
 use std::time::{Duration, Instant};
 use support::boot;
@@ -281,10 +281,9 @@ async fn a_cluster_from_packages_has_upstreams_images_and_its_choices() {
     let kubernetes =
         Kubernetes { control_plane: 2, workers: 0, stacked_etcd: true, haproxy: false };
     let spec = Spec {
-        packaged: true,
-        plain_kubeadm: true,
+        flavour: Flavour::Packaged,
         kubernetes: Some(kubernetes),
-        kubernetes_release: Some(release),
+        kubernetes_release: release,
         etcd_version: release.etcd(),
         etcd: 2,
         ..Spec::new("")

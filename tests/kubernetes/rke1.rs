@@ -4,7 +4,7 @@ use crate::cut_off::{Operator as _, kill_at};
 use crate::rehearsal::{Ran, Rehearsal};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rrecover_lab::{EtcdVersion, Fault, Groups, Kubernetes, KubernetesRelease, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Fault, Flavour, Groups, Kubernetes, KubernetesRelease, Spec};
 use serde_json::Value;
 use std::path::PathBuf;
 use std::process::Command;
@@ -25,9 +25,9 @@ async fn a_cluster_follows_the_guide() {
     let kubernetes =
         Kubernetes { control_plane: 2, workers: 2, stacked_etcd: false, haproxy: false };
     let spec = Spec {
-        layout: Layout::Rke1,
+        flavour: Flavour::Rke1,
         kubernetes: Some(kubernetes),
-        kubernetes_release: Some(KubernetesRelease::V1_30),
+        kubernetes_release: KubernetesRelease::V1_30,
         etcd_version: EtcdVersion::V3_5,
         ..Spec::new("")
     };

@@ -31,7 +31,7 @@ pub(crate) fn between(oldest: KubernetesRelease, newest: KubernetesRelease, spec
     let (release, containerd) = forced("RRECOVER_KUBERNETES")
         .map_or_else(|| rotated(oldest, newest, seed()), |release| (release, None));
     Spec {
-        kubernetes_release: Some(release),
+        kubernetes_release: release,
         containerd: forced("RRECOVER_CONTAINERD").or(containerd),
         etcd_version: release.etcd(),
         ..spec

@@ -3,12 +3,12 @@
 use super::keys::Keys;
 use super::on_one_version;
 use super::rehearsal::Rehearsal;
-use rrecover_lab::{EtcdVersion, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Flavour, Spec};
 
 on_one_version!(members_in_containers_are_backed_up_lost_and_replaced);
 
 async fn members_in_containers_are_backed_up_lost_and_replaced(version: EtcdVersion) {
-    let spec = Spec { etcd: 2, layout: Layout::Docker, etcd_version: version, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::Docker, etcd_version: version, ..Spec::new("") };
     let mut lab = Rehearsal::with("docker", spec).await;
     lab.rrecover(&["diagnose"]).exits(0).says("2 of 2 voters healthy");
     let (keys, store) = (Keys::new(), tempfile::tempdir().unwrap());

@@ -2,7 +2,7 @@
 
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, is_discovered, is_maintained, one_survives};
-use rrecover_lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Flavour, Spec};
 
 slow!(controllers_of_k0s_come_back, a_single_controller_is_maintained);
 
@@ -19,7 +19,7 @@ const BROUGHT: [&str; 4] = [
 ];
 
 async fn controllers_of_k0s_come_back() {
-    let mut lab = Rehearsal::with("k0s", Spec { layout: Layout::K0s, ..Spec::new("") }).await;
+    let mut lab = Rehearsal::with("k0s", Spec { flavour: Flavour::K0s, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
     let store = tempfile::tempdir().unwrap();
@@ -76,7 +76,7 @@ async fn certificates_end(lab: &mut Rehearsal) {
 
 async fn a_single_controller_is_maintained() {
     let lab =
-        Rehearsal::with("k0s-one", Spec { etcd: 1, layout: Layout::K0s, ..Spec::new("") }).await;
+        Rehearsal::with("k0s-one", Spec { etcd: 1, flavour: Flavour::K0s, ..Spec::new("") }).await;
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
     let store = tempfile::tempdir().unwrap();
     let backup = lab.back_up("etcd,control-plane", store.path());

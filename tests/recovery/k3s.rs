@@ -4,7 +4,7 @@ use super::cut_off::start_until_step;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored, one_survives};
-use rrecover_lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Flavour, Spec};
 
 slow!(
     servers_of_k3s_come_back,
@@ -37,7 +37,7 @@ const DROP_IN: &str = "cd /etc/rancher/k3s && mkdir config.yaml.d && echo 'mirro
 const MEMBER: &str = "etcd.k3s.cattle.io/node-name:";
 
 async fn servers_of_k3s_come_back() {
-    let mut lab = Rehearsal::with("k3s", Spec { layout: Layout::K3s, ..Spec::new("") }).await;
+    let mut lab = Rehearsal::with("k3s", Spec { flavour: Flavour::K3s, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
     lab.exec("node1", &format!("until [ \"$({KUBECTL} get nodes -o yaml | grep -c '{MEMBER}')\" = 3 ]; do sleep 1; done"))
         .await
@@ -94,7 +94,7 @@ ExecStartPre=/bin/sh -c "if grep -qs cluster-reset /run/systemd/system/k3s.servi
 END"#;
 
 async fn a_reset_that_outlives_its_run_is_waited_for() {
-    let spec = Spec { etcd: 2, layout: Layout::K3s, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::K3s, ..Spec::new("") };
     let lab = Rehearsal::with("k3s-orphan", spec).await;
     lab.exec("node2", &format!("{KUBECTL} create configmap kept")).await.unwrap();
     lab.kill("node1").await.unwrap();
@@ -111,7 +111,8 @@ async fn a_reset_that_outlives_its_run_is_waited_for() {
 }
 
 async fn all_servers_of_k3s_are_lost() {
-    let mut lab = Rehearsal::with("k3s-lost", Spec { layout: Layout::K3s, ..Spec::new("") }).await;
+    let mut lab =
+        Rehearsal::with("k3s-lost", Spec { flavour: Flavour::K3s, ..Spec::new("") }).await;
     lab.exec("node1", &format!("{KUBECTL} create configmap kept")).await.unwrap();
     lab.exec("node1", DROP_IN).await.unwrap();
     let store = tempfile::tempdir().unwrap();
@@ -141,7 +142,7 @@ const EXIT: &str = "systemd-run --quiet sh -c 'until [ -e /var/lib/rancher/k3s/s
 
 /// The one that leaves counts for the quorum until it is no member any more, and must not join again.
 async fn of_two_servers_of_k3s_one_leaves() {
-    let spec = Spec { etcd: 2, layout: Layout::K3s, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::K3s, ..Spec::new("") };
     let lab = Rehearsal::with("k3s-leaves", spec).await;
     let members = format!(
         "until [ \"$({KUBECTL} get nodes -o yaml | grep -c '{MEMBER}')\" = 2 ]; do sleep 1; done"

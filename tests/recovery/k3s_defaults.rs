@@ -4,7 +4,7 @@ use super::k3s::{BROUGHT, KUBECTL};
 use super::k3s_single::{CONFIG, DB, backed_up_sqlite, on, server, typed};
 use super::rehearsal::Rehearsal;
 use super::servers::{Brought, a_snapshot_is_restored};
-use rrecover_lab::{Layout, Spec};
+use rrecover_lab::{Flavour, Spec};
 
 slow!(
     a_new_server_gets_its_own_name_in_the_file_that_a_flag_names,
@@ -65,7 +65,7 @@ async fn damage_that_sqlite_serves_is_found() {
 async fn a_new_server_gets_its_own_name_in_the_file_that_a_flag_names() {
     let mut lab = Rehearsal::with(
         "k3s-flag",
-        Spec { etcd: 1, spare: 1, layout: Layout::K3s, ..Spec::new("") },
+        Spec { etcd: 1, spare: 1, flavour: Flavour::K3s, ..Spec::new("") },
     )
     .await;
     let moved = format!(

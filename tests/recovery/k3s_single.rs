@@ -3,7 +3,7 @@
 use super::k3s::{BROUGHT, KUBECTL};
 use super::rehearsal::{Ran, Rehearsal};
 use super::servers::{Brought, is_discovered, is_maintained};
-use rrecover_lab::{Layout, Spec};
+use rrecover_lab::{Flavour, Spec};
 
 slow!(
     a_server_with_etcd_comes_back_from_its_own_snapshot,
@@ -24,7 +24,7 @@ while k3s kubectl create configmap try --dry-run=server; do sleep 1; done"#;
 
 /// Boots a server, runs `setup` on it, and waits until it is a ready node with one object.
 pub(crate) async fn server(tag: &str, setup: &str) -> Rehearsal {
-    let lab = Rehearsal::with(tag, Spec { etcd: 1, layout: Layout::K3s, ..Spec::new("") }).await;
+    let lab = Rehearsal::with(tag, Spec { etcd: 1, flavour: Flavour::K3s, ..Spec::new("") }).await;
     let ready = "until k3s kubectl get nodes | grep -w Ready; do sleep 1; done";
     // etcd answers before the first start has finished, which must not be interrupted.
     on(&lab, &format!("systemctl start k3s; {setup}\n{KUBECTL} create configmap kept && {ready}"))

@@ -1,7 +1,7 @@
 //! MicroShift: one host, whose server starts etcd and tells it its settings.
 
 use super::rehearsal::Rehearsal;
-use rrecover_lab::{Fault, Layout, Spec, etcd_programs};
+use rrecover_lab::{Fault, Flavour, Spec, etcd_programs};
 
 ci!(microshift_comes_back);
 
@@ -13,7 +13,7 @@ const START: &str = "systemctl stop microshift && systemctl reset-failed microsh
     systemctl show microshift -p NRestarts | grep -q '[1-9]'; do sleep 0.1; done";
 
 async fn microshift_comes_back() {
-    let spec = Spec { etcd: 1, layout: Layout::Microshift, ..Spec::new("") };
+    let spec = Spec { etcd: 1, flavour: Flavour::Microshift, ..Spec::new("") };
     let tools = etcd_programs(spec.etcd_version).await.unwrap();
     let mut lab = Rehearsal::with("microshift", spec).await;
     let authority = "sha256sum /var/lib/microshift/certs/etcd-signer/ca.crt";

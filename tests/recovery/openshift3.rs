@@ -3,7 +3,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
-use rrecover_lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Flavour, Spec};
 
 ci!(a_run_that_was_killed_is_finished_with_a_quorum_and_without);
 slow!(
@@ -16,7 +16,7 @@ const HOSTS: [&str; 2] = ["node1", "node2"];
 
 impl Rehearsal {
     async fn openshift3(tag: &str) -> Self {
-        Self::with(tag, Spec { etcd: 2, layout: Layout::Openshift3, ..Spec::new("") }).await
+        Self::with(tag, Spec { etcd: 2, flavour: Flavour::Okd3, ..Spec::new("") }).await
     }
 
     /// etcd is whole, and so are the masters that count on it.
@@ -36,7 +36,7 @@ impl Rehearsal {
 const KNOWN: &str = "sed -n 's/^  - //p' /etc/origin/master/master-config.yaml | sort";
 
 async fn a_run_that_was_killed_is_finished_with_a_quorum_and_without() {
-    let spec = Spec { layout: Layout::Openshift3, ..Spec::new("") };
+    let spec = Spec { flavour: Flavour::Okd3, ..Spec::new("") };
     let mut lab = Rehearsal::with("openshift3-killed", spec).await;
     let all = ["node1", "node2", "node3"];
     lab.replace("node3").await.unwrap();
@@ -71,7 +71,7 @@ mod needs_checkout_of_openshift_ansible {
 
 /// `variables` are options for `openshift3.yml`, which writes etcd's configuration as the installer does.
 async fn the_next_run_of_its_installer_changes_nothing(tag: &str, variables: &[&str]) {
-    let spec = Spec { layout: Layout::Openshift3, ..Spec::new("") };
+    let spec = Spec { flavour: Flavour::Okd3, ..Spec::new("") };
     let lab = Rehearsal::with(tag, spec).await;
     let playbook = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recovery/openshift3.yml");
     let run = |more: &[&str]| {

@@ -6,7 +6,7 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::{Rehearsal, snapshot_in};
-use rrecover_lab::{Fault, Layout, Spec};
+use rrecover_lab::{Fault, Flavour, Spec};
 use std::fmt::Write as _;
 use std::path::Path;
 
@@ -44,7 +44,7 @@ mod needs_checkout_of_etcd_operator {
 
 /// Two members, with the lab's stand-ins for the operator's scripts.
 async fn two(tag: &str) -> Rehearsal {
-    Rehearsal::with(tag, Spec { etcd: 2, layout: Layout::Openshift4, ..Spec::new("") }).await
+    Rehearsal::with(tag, Spec { etcd: 2, flavour: Flavour::Openshift4, ..Spec::new("") }).await
 }
 
 /// Two members, with the operator's own scripts.

@@ -4,7 +4,7 @@
 use super::cut_off::kill_at;
 use super::keys::Keys;
 use super::rehearsal::Rehearsal;
-use rrecover_lab::{EtcdVersion, Kubernetes, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Flavour, Kubernetes, Spec};
 
 ci!(
     an_etcd_that_no_unit_runs_is_seen_through_its_process,
@@ -118,7 +118,7 @@ async fn an_etcd_that_no_unit_runs_is_seen_through_its_process() {
 }
 
 async fn openshift_3_gets_its_members_back_and_its_masters_follow() {
-    let spec = Spec { etcd: 2, layout: Layout::Openshift3, spare: 1, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::Okd3, spare: 1, ..Spec::new("") };
     let mut lab = Rehearsal::with("openshift3", spec).await;
     lab.rrecover(&["diagnose"]).exits(0).says("2 of 2 voters healthy");
 
@@ -140,7 +140,7 @@ async fn openshift_3_gets_its_members_back_and_its_masters_follow() {
 }
 
 async fn openshift_3_gets_its_files_back_and_lets_a_member_go() {
-    let spec = Spec { etcd: 2, layout: Layout::Openshift3, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::Okd3, ..Spec::new("") };
     let lab = Rehearsal::with("openshift3-files", spec).await;
     let trust =
         "cp /etc/etcd/ca.crt /usr/local/share/ca-certificates/own.crt && update-ca-certificates";
@@ -185,8 +185,8 @@ END"#;
 async fn openshift_3_retires_a_node_and_its_first_master() {
     let kubernetes =
         Kubernetes { control_plane: 3, workers: 1, stacked_etcd: false, haproxy: true };
-    let layout = Layout::Openshift3;
-    let spec = Spec { layout, kubernetes: Some(kubernetes), ..Spec::new("") };
+    let flavour = Flavour::Okd3;
+    let spec = Spec { flavour, kubernetes: Some(kubernetes), ..Spec::new("") };
     let lab = Rehearsal::with("openshift3-nodes", spec).await;
     let admin = "export KUBECONFIG=/etc/origin/master/admin.kubeconfig";
     for node in ["node1", "node4"] {
@@ -224,8 +224,8 @@ async fn openshift_3_retires_a_node_and_its_first_master() {
 }
 
 async fn openshift_3_has_etcd_in_static_pods() {
-    let layout = Layout::Openshift3;
-    let lab = Rehearsal::with("openshift3-pods", Spec { layout, ..Spec::new("") }).await;
+    let flavour = Flavour::Okd3;
+    let lab = Rehearsal::with("openshift3-pods", Spec { flavour, ..Spec::new("") }).await;
     let hosts = ["node1", "node2", "node3"];
     futures_util::future::join_all(hosts.map(|host| lab.exec(host, PODS))).await;
     for host in hosts {
@@ -263,7 +263,7 @@ const FLANNEL: &str = "mkdir -p /etc/sysconfig
     systemctl daemon-reload; systemctl start flanneld";
 
 async fn openshift_3_tells_flannel_who_the_members_are() {
-    let spec = Spec { etcd: 2, layout: Layout::Openshift3, ..Spec::new("") };
+    let spec = Spec { etcd: 2, flavour: Flavour::Okd3, ..Spec::new("") };
     let lab = Rehearsal::with("openshift3-flannel", spec).await;
     for host in ["node1", "node2"] {
         lab.exec(host, FLANNEL).await.unwrap();
@@ -296,12 +296,8 @@ const ETCDCTL2: &str = "set -a; . /etc/etcd/etcd.conf; ETCDCTL_API=2
     etcdctl2() { etcdctl --ca-file $ETCDCTL_CACERT --cert-file $ETCDCTL_CERT --key-file $ETCDCTL_KEY \"$@\"; }";
 
 async fn openshift_3_gets_data_of_etcds_version_2_back() {
-    let spec = Spec {
-        etcd: 2,
-        layout: Layout::Openshift3,
-        etcd_version: EtcdVersion::V3_4,
-        ..Spec::new("")
-    };
+    let spec =
+        Spec { etcd: 2, flavour: Flavour::Okd3, etcd_version: EtcdVersion::V3_4, ..Spec::new("") };
     let mut lab = Rehearsal::with("openshift3-v2", spec).await;
     let enable =
         "echo ETCD_ENABLE_V2=true >>/etc/etcd/etcd.conf; systemctl --no-block restart etcd";

@@ -3,13 +3,13 @@
 use super::cut_off::kill_at;
 use super::killed::RECOVER;
 use super::rehearsal::Rehearsal;
-use rrecover_lab::{Layout, Spec};
+use rrecover_lab::{Flavour, Spec};
 use serde_json::json;
 
 ci!(members_in_containers_of_rke_come_back);
 
 async fn members_in_containers_of_rke_come_back() {
-    let mut lab = Rehearsal::with("rke1", Spec { layout: Layout::Rke1, ..Spec::new("") }).await;
+    let mut lab = Rehearsal::with("rke1", Spec { flavour: Flavour::Rke1, ..Spec::new("") }).await;
     lab.rrecover(&["diagnose"]).exits(0).says("3 of 3 voters healthy");
 
     let store = tempfile::tempdir().unwrap();

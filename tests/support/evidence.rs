@@ -3,7 +3,7 @@
 
 use crate::cut_off::run_directories;
 use rrecover_lab::Topology;
-use rrecover_lab::{Layout, Spec};
+use rrecover_lab::{Flavour, Spec};
 use std::path::Path;
 use std::process::{Command, Output};
 
@@ -19,23 +19,23 @@ pub(crate) struct Evidence {
 
 impl Evidence {
     pub(crate) fn of(spec: &Spec) -> Self {
-        let distribution = match spec.layout {
-            Layout::Host | Layout::Docker if spec.plain_kubeadm && spec.is_stacked() => "kubeadm",
-            Layout::Host if spec.choices.topology == Topology::Pods => "kubeadm-external",
+        let distribution = match spec.flavour {
+            Flavour::Kubeadm | Flavour::Packaged if spec.is_stacked() => "kubeadm",
+            Flavour::Packaged if spec.choices.topology == Topology::Pods => "kubeadm-external",
             // The column is about etcd's pods.
-            Layout::Host | Layout::Docker if spec.plain_kubeadm => "kubeadm-units",
+            Flavour::Kubeadm | Flavour::Packaged => "kubeadm-units",
             // Its variables hide what the manual's inventory for kubeadm lacks, so it counts for no column.
-            Layout::Host | Layout::Docker if spec.is_stacked() => "kubespray-stacked",
-            Layout::Host | Layout::Docker => "kubespray",
-            Layout::Openshift3 => "okd3",
-            Layout::Openshift4 => "openshift4",
+            Flavour::Kubespray | Flavour::Docker if spec.is_stacked() => "kubespray-stacked",
+            Flavour::Kubespray | Flavour::Docker => "kubespray",
+            Flavour::Okd3 => "okd3",
+            Flavour::Openshift4 => "openshift4",
             // The column is about the real RKE.
-            Layout::Rke1 if spec.kubernetes.is_none() => "rke1-stand-in",
-            Layout::Rke1 => "rke1",
-            Layout::K3s if spec.rke2 => "rke2",
-            Layout::K3s => "k3s",
-            Layout::Microshift => "microshift",
-            Layout::K0s => "k0s",
+            Flavour::Rke1 if spec.kubernetes.is_none() => "rke1-stand-in",
+            Flavour::Rke1 => "rke1",
+            Flavour::Rke2 => "rke2",
+            Flavour::K3s => "k3s",
+            Flavour::Microshift => "microshift",
+            Flavour::K0s => "k0s",
         };
         Self { distribution, only_etcd: distribution == "kubespray" && spec.kubernetes.is_none() }
     }

@@ -1,7 +1,7 @@
 //! Labs for tests: named after the test process, and gone when the test ends however it ends.
 
 use clap::ValueEnum as _;
-use rrecover_lab::{Lab, Layout, Spec};
+use rrecover_lab::{Flavour, Lab, Spec};
 use std::cell::RefCell;
 use std::fs::File;
 use std::ops::{Deref, DerefMut};
@@ -33,7 +33,7 @@ pub(crate) fn reserve_machine(alone: bool) -> Arc<File> {
 #[expect(clippy::print_stdout, reason = "`tools/test.py` records the versions with the result")]
 pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     // The nodes of OKD 3 are stand-ins that run no pods.
-    let has_pods = spec.kubernetes.is_some() && spec.layout != Layout::Openshift3;
+    let has_pods = spec.kubernetes.is_some() && spec.flavour != Flavour::Okd3;
     // In these lanes, the runner limits how many run at a time.
     let is_limited =
         matches!(std::env::var("RRECOVER_LANE").as_deref(), Ok("kubernetes" | "small"));
@@ -41,11 +41,7 @@ pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     let directory = tempfile::tempdir().unwrap();
     let name = format!("test-{tag}-{}", std::process::id());
     let spec = Spec { name, directory: Some(directory.path().join("lab")), ..spec };
-    let version = spec.kubernetes_release.map_or_else(
-        || spec.kubernetes_version.to_possible_value(),
-        |release| release.to_possible_value(),
-    );
-    let kubernetes = spec.kubernetes.as_ref().and(version);
+    let kubernetes = spec.kubernetes.as_ref().and(spec.kubernetes_release.to_possible_value());
     println!("lab: etcd {}", spec.etcd_version.number());
     if let Some(version) = kubernetes {
         println!("lab: Kubernetes {}", version.get_name());

@@ -93,7 +93,9 @@ impl Spec {
     pub fn with_choices(mut self, choices: Choices) -> Self {
         self.choices = choices;
         self.sudo_password |= choices.access == Access::Bastion;
-        let Some(kubernetes) = self.kubernetes.as_mut().filter(|_| self.packaged) else {
+        let Some(kubernetes) =
+            self.kubernetes.as_mut().filter(|_| self.flavour == crate::Flavour::Packaged)
+        else {
             return self;
         };
         kubernetes.haproxy |= choices.endpoint == Some(Endpoint::LoadBalancer);
@@ -107,7 +109,7 @@ impl Spec {
 
     /// The endpoint of a cluster from packages; [`Endpoint::None`] for any other lab.
     pub(super) fn endpoint(&self) -> Endpoint {
-        match self.kubernetes.as_ref().filter(|_| self.packaged) {
+        match self.kubernetes.as_ref().filter(|_| self.is_packaged()) {
             None => Endpoint::None,
             Some(Kubernetes { haproxy: true, .. }) => Endpoint::LoadBalancer,
             Some(Kubernetes { control_plane: 1, .. }) => {
@@ -124,7 +126,7 @@ impl Spec {
 
     /// Refuses choices for a lab that is not from packages, and a spec that contradicts its choices.
     pub(super) fn check_choices(&self) -> Result<(), LabError> {
-        let reason = if !self.packaged && self.choices != Choices::default() {
+        let reason = if !self.is_packaged() && self.choices != Choices::default() {
             "`--topology`, `--ca-keys`, `--endpoint` and `--access` need `--flavour packaged`"
         } else if self.clone().with_choices(self.choices) != *self {
             "the lab's spec contradicts its choices; set them with `Spec::with_choices`"
@@ -141,7 +143,7 @@ mod tests {
     use clap::ValueEnum as _;
 
     fn packaged() -> Spec {
-        Spec { packaged: true, plain_kubeadm: true, ..Spec::stacked("x") }
+        Spec { flavour: crate::Flavour::Packaged, ..Spec::stacked("x") }
     }
 
     #[test]

@@ -121,7 +121,7 @@ exec /sbin/init";
 
 /// Whether a host runs containers, or may do so later.
 fn may_run_containers(spec: &Spec, host: &Host) -> bool {
-    (spec.kubernetes.is_some() || spec.layout.runs_containers()) && !host.role.is_in_front()
+    (spec.kubernetes.is_some() || spec.flavour.runs_containers()) && !host.role.is_in_front()
 }
 
 /// Powers a new host on. Its data directory is fresh.
@@ -136,7 +136,7 @@ pub(super) async fn create(state: &State, host: &Host) -> Result<(), LabError> {
     if host.role == Role::Balancer {
         aliases.push(BALANCER_NAME);
     }
-    if host.role == Role::Bastion && spec.packaged {
+    if host.role == Role::Bastion && spec.is_packaged() {
         aliases.push(kube::packaged::REGISTRY_NAME);
     }
     let mount = |path: &Path| format!("--volume={}:{}:ro", path.display(), kube::packaged::MOUNT);

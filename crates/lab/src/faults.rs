@@ -4,7 +4,7 @@ use super::container::{self, Power};
 use super::network::{Subnet, object};
 use super::process::Process;
 use super::state::Role;
-use super::{DataDirectory, Kubernetes, Lab, LabError, Layout, Runtime, freezer, kube};
+use super::{DataDirectory, Flavour, Kubernetes, Lab, LabError, Runtime, freezer, kube};
 use std::time::Duration;
 
 /// A shutdown stops services first.
@@ -76,8 +76,8 @@ impl Lab {
     /// Does to a host what `fault` says.
     pub async fn inflict(&mut self, host: &str, fault: Fault) -> Result<(), LabError> {
         let of_etcd = [Fault::StopEtcd, Fault::WipeData, Fault::Wipe, Fault::Corrupt];
-        let is_unit =
-            matches!(self.state.spec.layout, Layout::Host | Layout::Docker | Layout::Openshift3);
+        let flavour = self.state.spec.flavour;
+        let is_unit = !flavour.is_foreign() || flavour == Flavour::Okd3;
         if of_etcd.contains(&fault) && !is_unit {
             return Err(self.within_server(host));
         }
@@ -91,7 +91,7 @@ impl Lab {
                 let wipe = [kube::STOP_ETCD_POD, kube::WIPE_ETCD_POD].concat();
                 self.act(host, &wipe).await
             }
-            Fault::Wipe if self.state.spec.packaged => {
+            Fault::Wipe if self.state.spec.is_packaged() => {
                 self.act(host, kube::packaged::etcd::WIPE).await
             }
             Fault::Wipe => self.exec(host, WIPE).await.map(drop),
@@ -102,7 +102,7 @@ impl Lab {
             Fault::Heal => self.heal(host).await,
             Fault::FillDisk => self.fill_disk(host).await,
             Fault::StopKubelet => self.to_node(host, kube::STOP_KUBELET).await,
-            Fault::WipeKubernetes if self.state.spec.packaged => Err(LabError::invalid(
+            Fault::WipeKubernetes if self.state.spec.is_packaged() => Err(LabError::invalid(
                 "in this lab, Kubernetes' files belong to packages; use `--how replace`",
             )),
             Fault::WipeKubernetes => self.to_node(host, kube::WIPE_KUBERNETES).await,
@@ -116,16 +116,16 @@ impl Lab {
 
     /// Where etcd has no unit of its own, what does as much.
     fn within_server(&self, host: &str) -> LabError {
-        let (server, data) = match self.state.spec.layout {
-            Layout::K3s if self.state.spec.rke2 => {
+        let (server, data) = match self.state.spec.flavour {
+            Flavour::Rke2 => {
                 return LabError::invalid(format!(
                     "in this lab, etcd is a pod of RKE2's stand-in: stop it with `rrecover lab exec {host} -- \
                      rke2-killall.sh`, and delete its data with `rm -r /var/lib/rancher/rke2/server/db/etcd`"
                 ));
             }
-            Layout::K3s => ("k3s", "/var/lib/rancher/k3s/server/db/etcd"),
-            Layout::K0s => ("k0scontroller", "/var/lib/k0s/etcd"),
-            Layout::Microshift => ("microshift", "/var/lib/microshift/etcd"),
+            Flavour::K3s => ("k3s", "/var/lib/rancher/k3s/server/db/etcd"),
+            Flavour::K0s => ("k0scontroller", "/var/lib/k0s/etcd"),
+            Flavour::Microshift => ("microshift", "/var/lib/microshift/etcd"),
             _ => {
                 let reason =
                     "this distribution has no systemd unit for etcd; use `rrecover lab exec`";
@@ -222,8 +222,8 @@ impl Lab {
 
     /// Expires a host's certificates. It temporarily gets the keys of the CAs that it lacks.
     async fn expire_certificates(&self, host: &str) -> Result<(), LabError> {
-        let issues = [Layout::Openshift3, Layout::Rke1, Layout::K3s, Layout::K0s];
-        if issues.contains(&self.state.spec.layout) {
+        let issues = [Flavour::Okd3, Flavour::Rke1, Flavour::K3s, Flavour::Rke2, Flavour::K0s];
+        if issues.contains(&self.state.spec.flavour) {
             return self.act(host, EXPIRE_ISSUED).await;
         }
         let spec = &self.state.spec;

@@ -5,7 +5,7 @@ use super::kube::rke2;
 use super::process::Process;
 use super::server::Server;
 use super::state::Host;
-use super::{KubernetesVersion, LabError, Layout, Spec};
+use super::{Flavour, KubernetesRelease, LabError, Spec};
 use std::path::Path;
 use std::time::Duration;
 
@@ -85,29 +85,29 @@ pub(super) async fn install(
     if let Some(server) = Server::of(spec) {
         server.install(lab, &host.name).await?;
     }
-    match spec.layout {
-        Layout::Host => {}
-        Layout::Docker => {
+    match spec.flavour {
+        Flavour::Kubespray | Flavour::Kubeadm | Flavour::Packaged => {}
+        Flavour::Docker => {
             super::install_docker::install(lab, host).await?;
             input += IN_DOCKER;
         }
-        Layout::Openshift3 => {
+        Flavour::Okd3 => {
             let names: Vec<&str> = members.iter().map(|member| member.name.as_str()).collect();
             input += &format!("masters='{}'\n{OPENSHIFT3}", names.join(" "));
         }
-        Layout::Openshift4 => input += OPENSHIFT4,
-        Layout::Rke1 => {
+        Flavour::Openshift4 => input += OPENSHIFT4,
+        Flavour::Rke1 => {
             super::install_docker::install(lab, host).await?;
             input += RKE1;
         }
-        Layout::K3s if spec.rke2 => {
+        Flavour::Rke2 => {
             rke2::copy(lab, &host.name).await?;
             input += rke2::INSTALL;
         }
-        Layout::K3s => input += K3S,
-        Layout::Microshift => input += MICROSHIFT,
-        Layout::K0s => {
-            let kubernetes = super::kube::programs_of(KubernetesVersion::V1_36).await?;
+        Flavour::K3s => input += K3S,
+        Flavour::Microshift => input += MICROSHIFT,
+        Flavour::K0s => {
+            let kubernetes = super::kube::programs_of(KubernetesRelease::V1_36).await?;
             let to = format!("{}:/usr/local/bin/", container(lab, &host.name));
             let program = kubernetes.join("kube-apiserver");
             Process::docker().arg("cp").arg(program).arg(to).output().await?;
@@ -140,17 +140,17 @@ async fn invite(lab: &str, host: &Host) -> Result<(), LabError> {
 
 /// Starts etcd. With `Type=notify` this ends when the member serves, so members start together.
 pub(super) async fn start(spec: &Spec, host: &Host) -> Result<(), LabError> {
-    if spec.layout == Layout::K0s && host.name != "node1" {
+    if spec.flavour == Flavour::K0s && host.name != "node1" {
         invite(&spec.name, host).await?;
     }
-    let start = match spec.layout {
-        Layout::Openshift4 => "systemctl start lab-pods".to_owned(),
-        Layout::Rke1 => "docker start etcd".to_owned(),
+    let start = match spec.flavour {
+        Flavour::Openshift4 => "systemctl start lab-pods".to_owned(),
+        Flavour::Rke1 => "docker start etcd".to_owned(),
         // The others end and start again until they can join the first one.
-        Layout::K3s if spec.rke2 => "systemctl start --no-block rke2-server".to_owned(),
-        Layout::K3s => "systemctl start --no-block k3s".to_owned(),
-        Layout::Microshift => "systemctl start microshift".to_owned(),
-        Layout::K0s => "systemctl start k0scontroller".to_owned(),
+        Flavour::Rke2 => "systemctl start --no-block rke2-server".to_owned(),
+        Flavour::K3s => "systemctl start --no-block k3s".to_owned(),
+        Flavour::Microshift => "systemctl start microshift".to_owned(),
+        Flavour::K0s => "systemctl start k0scontroller".to_owned(),
         _ => format!("systemctl start {}", units(spec)),
     };
     let start = format!(

@@ -1,7 +1,7 @@
 //! Writes the lab's Kubespray-style inventory and its OpenSSH files.
 
 use super::state::{Host, Role, State, write};
-use super::{LabError, Layout, Spec, kubespray, rke1};
+use super::{Flavour, LabError, Spec, kubespray, rke1};
 use std::path::Path;
 
 /// The directories and files that describe how to reach the lab.
@@ -21,18 +21,18 @@ pub(super) fn write_all(directory: &Path, state: &State) -> Result<(), LabError>
             write(&groups.join("lab.yml"), &variables)?;
             continue;
         }
-        let (name, text) = match state.spec.layout {
-            Layout::Rke1 => ("cluster.yml", rke1::cluster_file(directory, state, bastion)),
-            Layout::K0s => ("k0sctl.yaml", k0sctl_file(directory, state, bastion)),
+        let (name, text) = match state.spec.flavour {
+            Flavour::Rke1 => ("cluster.yml", rke1::cluster_file(directory, state, bastion)),
+            Flavour::K0s => ("k0sctl.yaml", k0sctl_file(directory, state, bastion)),
             _ => ("inventory.ini", hosts_file(state, bastion)),
         };
         write(&inventory.join(name), &text)?;
         write(&groups.join("all.yml"), &variables)?;
-        if state.spec.plain_kubeadm {
+        if state.spec.flavour.is_plain_kubeadm() {
             continue;
         }
         write(&inventory.join("group_vars/etcd.yml"), &etcd_variables(&state.spec))?;
-        if state.spec.kubernetes.is_some() && !state.spec.layout.is_foreign() {
+        if state.spec.kubernetes.is_some() && !state.spec.flavour.is_foreign() {
             let path = inventory.join("group_vars/k8s_cluster.yml");
             write(&path, &super::kube::inventory_variables(&state.spec))?;
         }
@@ -72,12 +72,12 @@ fn with_host(text: &str, line: &str) -> String {
 /// A host with its variables, as a line of an INI inventory.
 pub(super) fn host_line(spec: &Spec, host: &Host) -> String {
     let Host { name, address, .. } = host;
-    if spec.plain_kubeadm {
+    if spec.flavour.is_plain_kubeadm() {
         return format!("{name} ansible_host={address}\n");
     }
     let six = if spec.ipv6 { "6" } else { "" };
     let line = format!("{name} ansible_host={address} ip{six}={address} access_ip{six}={address}");
-    if spec.layout.is_foreign() {
+    if spec.flavour.is_foreign() {
         return line + "\n";
     }
     format!("{line} etcd_member_name={}\n", host.member_name())
@@ -103,10 +103,12 @@ fn hosts_file(state: &State, bastion: bool) -> String {
     for host in state.hosts.iter().filter(|host| host.role == Role::Balancer) {
         text += &format!("\n[lb]\n{} ansible_host={}\n", host.name, host.address);
     }
-    let is_okd = state.spec.layout == Layout::Openshift3;
+    let is_okd = state.spec.flavour == Flavour::Okd3;
     for (group, members) in state.groups.named() {
         if (is_okd && group.contains("kube"))
-            || (state.spec.plain_kubeadm && state.spec.is_stacked() && group.contains("etcd"))
+            || (state.spec.flavour.is_plain_kubeadm()
+                && state.spec.is_stacked()
+                && group.contains("etcd"))
         {
             continue;
         }
@@ -125,15 +127,15 @@ fn hosts_file(state: &State, bastion: bool) -> String {
         text += &format!("\n[masters]\n{masters}\n[nodes]\n{nodes}");
         return text + "\n[OSEv3:children]\nmasters\nnodes\netcd\n";
     }
-    if state.spec.rke2 {
+    if state.spec.flavour == Flavour::Rke2 {
         let text = text.replace("\n[etcd]\n", "\n[rke2_servers]\n");
         return text + "\n[rke2_agents]\n\n[rke2_cluster:children]\nrke2_servers\nrke2_agents\n";
     }
-    if state.spec.layout == Layout::K3s {
+    if state.spec.flavour == Flavour::K3s {
         let text = text.replace("\n[etcd]\n", "\n[server]\n");
         return text + "\n[agent]\n\n[k3s_cluster:children]\nserver\nagent\n";
     }
-    if state.spec.layout == Layout::Microshift {
+    if state.spec.flavour == Flavour::Microshift {
         return text.replace("\n[etcd]\n", "\n[microshift]\n");
     }
     text + "\n[k8s_cluster:children]\nkube_control_plane\nkube_node\n"
@@ -159,7 +161,7 @@ fn all_variables(directory: &Path, state: &State) -> String {
     let directory = directory.display();
     let deployment = match &state.spec {
         spec if spec.is_stacked() => "kubeadm",
-        spec if spec.layout == Layout::Docker => "docker",
+        spec if spec.flavour == Flavour::Docker => "docker",
         _ => "host",
     };
     let balancer = state.hosts.iter().find(|host| host.role == Role::Balancer);
@@ -174,13 +176,10 @@ fn all_variables(directory: &Path, state: &State) -> String {
          ansible_ssh_common_args: >-\n  \
            -o UserKnownHostsFile={directory}/known_hosts -o StrictHostKeyChecking=yes\n"
     );
-    match state.spec.layout {
-        Layout::Openshift3 => return login + "openshift_deployment_type: origin\n",
-        Layout::Openshift4 | Layout::Rke1 | Layout::K3s | Layout::Microshift | Layout::K0s => {
-            return login;
-        }
-        _ if state.spec.plain_kubeadm => return login,
-        Layout::Host | Layout::Docker => {}
+    match state.spec.flavour {
+        Flavour::Okd3 => return login + "openshift_deployment_type: origin\n",
+        Flavour::Kubespray | Flavour::Docker => {}
+        _ => return login,
     }
     login
         + &format!(

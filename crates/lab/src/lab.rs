@@ -6,7 +6,7 @@ use super::lifecycle::{public_key, saved_password};
 use super::network::{self, Subnet};
 use super::process::Finished;
 use super::state::{Groups, Host, Role, State, find};
-use super::{LabError, Layout, container, kube, rke1};
+use super::{Flavour, LabError, container, kube, rke1};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -108,7 +108,7 @@ impl Lab {
     pub(super) fn etcdctl_function(&self) -> String {
         match &self.state.spec {
             spec if spec.has_etcd_pods() => kube::etcd_pod::etcdctl(spec),
-            spec if spec.packaged => kube::packaged::etcd::ETCDCTL.to_owned(),
+            spec if spec.is_packaged() => kube::packaged::etcd::ETCDCTL.to_owned(),
             spec if spec.runs_rke() => rke1::ETCDCTL.to_owned(),
             _ => ETCDCTL.to_owned(),
         }
@@ -148,7 +148,8 @@ impl Lab {
             }
         };
         let spec = &self.state.spec;
-        let is_slow = matches!(spec.layout, Layout::K3s | Layout::K0s) || spec.has_etcd_pods();
+        let is_slow = matches!(spec.flavour, Flavour::K3s | Flavour::Rke2 | Flavour::K0s)
+            || spec.has_etcd_pods();
         let deadline = if is_slow { SLOWLY_HEALTHY } else { HEALTHY };
         tokio::time::timeout(deadline, healthy).await.unwrap_or_else(|_| {
             let what = format!("waiting for etcd of lab `{}` to become healthy", self.name());

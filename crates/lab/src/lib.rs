@@ -56,9 +56,7 @@ pub use kube::sites::{site, sites};
 pub use lab::Lab;
 pub use process::Finished;
 pub use programs::need as etcd_programs;
-pub use spec::{
-    DataDirectory, EtcdVersion, Kubernetes, KubernetesVersion, Kubespray, Layout, Runtime, Spec,
-};
+pub use spec::{DataDirectory, EtcdVersion, Flavour, Kubernetes, Kubespray, Runtime, Spec};
 pub use state::{Groups, Host, Role};
 pub use status::{HostStatus, render as render_status};
 pub use versions::{ContainerdRelease, KubernetesRelease};

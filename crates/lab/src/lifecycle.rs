@@ -6,7 +6,7 @@ use super::process::Process;
 use super::server::Server;
 use super::state::{Host, Role, State};
 use super::{
-    Lab, LabError, Layout, Spec, container, image, install_etcd, keys, kube, kubespray, network,
+    Flavour, Lab, LabError, Spec, container, image, install_etcd, keys, kube, kubespray, network,
     openshift3, plan, prerequisites, programs, rke1,
 };
 use futures_util::future::try_join_all;
@@ -23,7 +23,7 @@ impl Lab {
         spec.check()?;
         let directory = directory_of(&spec.name, spec.directory.as_deref())?;
         prerequisites::need_docker().await?;
-        if spec.kubernetes.is_some() || spec.rke2 {
+        if spec.kubernetes.is_some() || spec.flavour == Flavour::Rke2 {
             prerequisites::need_inotify()?;
         }
         if network::directory(&spec.name).await?.is_some() {
@@ -108,7 +108,7 @@ impl Artefacts {
         if let Some(server) = Server::of(spec) {
             server.need().await?;
         }
-        if spec.rke2 {
+        if spec.flavour == Flavour::Rke2 {
             kube::rke2::need().await?;
         }
         let kubernetes = match &spec.kubernetes {
@@ -126,7 +126,10 @@ impl Artefacts {
 
     /// The directory that the hosts of a packaged lab mount.
     fn repository(&self, spec: &Spec) -> Option<PathBuf> {
-        self.kubernetes.as_ref().filter(|_| spec.packaged).map(|one| one.directory().to_owned())
+        self.kubernetes
+            .as_ref()
+            .filter(|_| spec.is_packaged())
+            .map(|one| one.directory().to_owned())
     }
 }
 
@@ -146,7 +149,7 @@ async fn boot(
     tracing::info!("booting {} on {subnet}", names.join(", "));
     let password = spec.sudo_password.then(keys::password).transpose()?;
     // Kubespray and RKE get empty hosts, and a packaged lab sets up its own etcd.
-    let has_own_etcd = spec.kubespray.is_some() || spec.runs_rke() || spec.packaged;
+    let has_own_etcd = spec.kubespray.is_some() || spec.runs_rke() || spec.is_packaged();
     let those = |wanted: fn(&Host) -> bool| -> Vec<Host> {
         state.hosts.iter().filter(|host| !has_own_etcd && wanted(host)).cloned().collect()
     };
@@ -175,7 +178,7 @@ async fn boot(
             install_etcd::install_client(&spec.name, one, &pki).await?;
         }
         if let (Some(kubernetes), Some(artefacts)) = (&spec.kubernetes, &artefacts.kubernetes) {
-            if spec.layout == Layout::Openshift3 {
+            if spec.flavour == Flavour::Okd3 {
                 openshift3::install(&spec, one, &state.hosts, artefacts, &pki).await?;
             } else {
                 kube::install(&spec, kubernetes, one, &state.hosts, artefacts).await?;
@@ -203,11 +206,11 @@ async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabErr
     }
     let spec = &lab.state.spec;
     match &spec.kubernetes {
-        Some(_) if spec.layout == Layout::Openshift3 => openshift3::wait(lab).await?,
+        Some(_) if spec.flavour == Flavour::Okd3 => openshift3::wait(lab).await?,
         Some(_) if spec.runs_rke() => rke1::up(lab).await?,
         Some(kubernetes) => kube::boot(lab, kubernetes).await?,
         // These stand-ins have no API server, and an etcd without this key is refused as empty.
-        None if matches!(spec.layout, Layout::Openshift4 | Layout::Microshift) => {
+        None if matches!(spec.flavour, Flavour::Openshift4 | Flavour::Microshift) => {
             lab.etcdctl("node1", "put /kubernetes.io/namespaces/kube-system stand-in").await?;
         }
         None => {}

@@ -25,7 +25,7 @@ pub(super) async fn install(
             kube::install_balancer(&spec.name, host, &configuration(hosts), artefacts).await
         }
         Role::ControlPlane | Role::Worker => {
-            let program = kube::programs_of_release(spec.minor()).await?.join("kubectl");
+            let program = kube::programs_of(spec.kubernetes_release).await?.join("kubectl");
             for file in [program, pki.join("ca.pem"), pki.join("ca-key.pem")] {
                 let copy = Process::docker().arg("cp").arg(file).arg(format!("{name}:/root/"));
                 copy.output().await?;

@@ -72,7 +72,8 @@ mod tests {
     #[test]
     fn dedicated_members_come_after_the_nodes() {
         let choices = crate::Choices { topology: crate::Topology::Pods, ..Default::default() };
-        let spec = Spec { packaged: true, ..Spec::stacked("x") }.with_choices(choices);
+        let spec =
+            Spec { flavour: crate::Flavour::Packaged, ..Spec::stacked("x") }.with_choices(choices);
         let members = planned(&spec).into_iter().filter(|(_, _, member)| *member);
         let expected =
             ["node5", "node6", "node7"].map(|name| (name.to_owned(), Role::Member, true));

@@ -35,7 +35,7 @@ pub(super) const STATUS: &str = "for name in etcd kubelet; do
 impl Spec {
     /// Whether the real RKE builds the cluster. Without Kubernetes, the lab has a stand-in for its etcd.
     pub(super) fn runs_rke(&self) -> bool {
-        self.layout == super::Layout::Rke1 && self.kubernetes.is_some()
+        self.flavour == super::Flavour::Rke1 && self.kubernetes.is_some()
     }
 }
 
@@ -65,7 +65,7 @@ async fn binaries(spec: &Spec) -> Result<PathBuf, LabError> {
 
 /// Returns the directory with the archives `images.tar` and `host.tar`. `image` is the host image.
 pub(super) async fn need(spec: &Spec, image: &str) -> Result<PathBuf, LabError> {
-    let programs = kube::programs_of_release(spec.minor()).await?;
+    let programs = kube::programs_of(spec.kubernetes_release).await?;
     let (rke, etcd) = (binaries(spec).await?, super::programs::need(spec.etcd_version).await?);
     let cri_dockerd = kube::cri_dockerd().await?;
     let inputs = [
@@ -102,7 +102,7 @@ pub(super) async fn prepare(state: &State, host: &Host) -> Result<(), LabError> 
 /// Runs `rke up`, which leaves its state file and the kubeconfig next to `cluster.yml`.
 pub(super) async fn up(lab: &Lab) -> Result<(), LabError> {
     let spec = &lab.state.spec;
-    let sources = [binaries(spec).await?, kube::programs_of_release(spec.minor()).await?];
+    let sources = [binaries(spec).await?, kube::programs_of(spec.kubernetes_release).await?];
     for (name, source) in LINKS.iter().zip(sources) {
         let link = lab.directory.join(name);
         std::os::unix::fs::symlink(source.join(name), &link)

@@ -2,7 +2,7 @@
 
 use super::container::container;
 use super::process::Process;
-use super::{LabError, Layout, Spec, cache, prerequisites};
+use super::{Flavour, LabError, Spec, cache, prerequisites};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -35,9 +35,9 @@ const K0S: Server = Server {
 impl Server {
     /// The one of a lab that is laid out so.
     pub(super) fn of(spec: &Spec) -> Option<Self> {
-        match spec.layout {
-            Layout::K3s if !spec.rke2 => Some(K3S),
-            Layout::K0s => Some(K0S),
+        match spec.flavour {
+            Flavour::K3s => Some(K3S),
+            Flavour::K0s => Some(K0S),
             _ => None,
         }
     }

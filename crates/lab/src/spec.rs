@@ -56,20 +56,6 @@ impl EtcdVersion {
     }
 }
 
-/// The Kubernetes version of the nodes; the default is the one that Kubespray installs.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
-pub enum KubernetesVersion {
-    /// With containerd 1.
-    #[value(name = "1.20")]
-    #[serde(rename = "1.20")]
-    V1_20,
-    /// With containerd 2.
-    #[default]
-    #[value(name = "1.36")]
-    #[serde(rename = "1.36")]
-    V1_36,
-}
-
 /// What runs the containers of Kubernetes' nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
 #[serde(rename_all = "snake_case")]
@@ -83,38 +69,49 @@ pub enum Runtime {
     Docker,
 }
 
-/// How an etcd that systemd runs is laid out on its hosts.
+/// Whose layout a lab has.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Layout {
+pub enum Flavour {
     /// As Kubespray does by default.
     #[default]
-    Host,
+    Kubespray,
+    /// As kubeadm's documentation leaves a cluster: no API proxy, `--node-ip` or inventory variables.
+    Kubeadm,
+    /// The same, with nodes that are installed from packages and pull their images from a registry.
+    Packaged,
     /// In containers of Docker, as with Kubespray's `etcd_deployment_type: docker`.
     Docker,
     /// As openshift-ansible does on OKD 3, with masters beside it.
-    Openshift3,
+    Okd3,
     /// As the etcd operator of OpenShift 4 does.
     Openshift4,
     /// As RKE 1 does, with its `cluster.yml` as the inventory.
     Rke1,
     /// Inside of k3s's servers, with the inventory of k3s-ansible.
     K3s,
+    /// Stand-ins for RKE2 servers, with static pods and the inventory of rke2-ansible.
+    Rke2,
     /// Beside the server of MicroShift, on its one node.
     Microshift,
     /// Beside the controllers of k0s, with k0sctl's `k0sctl.yaml` as the inventory.
     K0s,
 }
 
-impl Layout {
-    /// Whether Kubespray has nothing to do with it.
+impl Flavour {
+    /// Whether the cluster is as kubeadm's documentation leaves it.
+    pub fn is_plain_kubeadm(self) -> bool {
+        matches!(self, Self::Kubeadm | Self::Packaged)
+    }
+
+    /// Whether neither Kubespray nor kubeadm has anything to do with it.
     pub(super) fn is_foreign(self) -> bool {
-        !matches!(self, Self::Host | Self::Docker)
+        !matches!(self, Self::Kubespray | Self::Docker) && !self.is_plain_kubeadm()
     }
 
     /// Whether the members' hosts run containers.
     pub(super) fn runs_containers(self) -> bool {
-        matches!(self, Self::Docker | Self::Rke1 | Self::K3s)
+        matches!(self, Self::Docker | Self::Rke1 | Self::K3s | Self::Rke2)
     }
 }
 
@@ -165,18 +162,11 @@ pub struct Spec {
     pub etcd: usize,
     /// The Kubernetes on it; without one a lab is etcd alone.
     pub kubernetes: Option<Kubernetes>,
-    /// Which Kubernetes, where there is one.
-    #[serde(default)]
-    pub kubernetes_version: KubernetesVersion,
-    /// The release of Kubernetes; if given, it takes the place of `kubernetes_version`.
-    #[serde(default)]
-    pub kubernetes_release: Option<KubernetesRelease>,
+    /// The release of Kubernetes that the nodes start with.
+    pub kubernetes_release: KubernetesRelease,
     /// The release of containerd; by default one of about the same age as Kubernetes.
     #[serde(default)]
     pub containerd: Option<ContainerdRelease>,
-    /// Whether nodes are installed from packages and pull their images from a registry. Needs `plain_kubeadm`.
-    #[serde(default)]
-    pub packaged: bool,
     /// How a packaged lab is built; set by [`Spec::with_choices`].
     #[serde(default)]
     pub choices: Choices,
@@ -189,9 +179,6 @@ pub struct Spec {
     /// Whether it has kube-proxy, Flannel, CoreDNS, metrics-server and local-path-provisioner.
     #[serde(default)]
     pub addons: bool,
-    /// Whether the cluster is as kubeadm's documentation leaves it: no API proxy, `--node-ip` or inventory variables.
-    #[serde(default)]
-    pub plain_kubeadm: bool,
     /// Set if Kubespray installs etcd and Kubernetes, and not the lab itself.
     #[serde(default)]
     pub kubespray: Option<Kubespray>,
@@ -204,12 +191,8 @@ pub struct Spec {
     /// Whether the members' hosts have a second etcd, for Kubernetes' events.
     #[serde(default)]
     pub events: bool,
-    /// How an etcd that systemd runs is laid out.
-    #[serde(default)]
-    pub layout: Layout,
-    /// Whether the servers of [`Layout::K3s`] are stand-ins for RKE2, with static pods and the inventory of rke2-ansible.
-    #[serde(default)]
-    pub rke2: bool,
+    /// Whose layout it has.
+    pub flavour: Flavour,
     /// Whether sudo asks for a password (it is then in the file `become-password`).
     pub sudo_password: bool,
     /// Whether hosts and what runs on them use IPv6 alone.
@@ -227,22 +210,18 @@ impl Spec {
             directory: None,
             etcd: 3,
             kubernetes: None,
-            kubernetes_version: KubernetesVersion::default(),
-            kubernetes_release: None,
+            kubernetes_release: KubernetesRelease::default(),
             containerd: None,
-            packaged: false,
             choices: Choices::default(),
             upgradable: false,
             runtime: Runtime::default(),
             addons: false,
-            plain_kubeadm: false,
             kubespray: None,
             spare: 0,
             etcd_version: EtcdVersion::default(),
             data: DataDirectory::Plain,
             events: false,
-            layout: Layout::Host,
-            rke2: false,
+            flavour: Flavour::Kubespray,
             sudo_password: false,
             ipv6: false,
             subnet: None,
@@ -270,11 +249,10 @@ impl Spec {
             self.etcd_version = EtcdVersion::V3_5;
         }
         if self.kubernetes.is_some()
-            && self.kubernetes_release.is_none()
-            && let Err(error) = kube::programs_of(self.kubernetes_version).await
+            && let Err(error) = kube::programs_of(self.kubernetes_release).await
         {
             tracing::warn!("using Kubernetes 1.20, the newest that Debian has: {error}");
-            self.kubernetes_version = KubernetesVersion::V1_20;
+            self.kubernetes_release = KubernetesRelease::V1_20;
         }
         self
     }
@@ -282,6 +260,11 @@ impl Spec {
     /// Whether etcd is kubeadm's static pod on every control-plane host.
     pub fn is_stacked(&self) -> bool {
         self.kubernetes.as_ref().is_some_and(|kubernetes| kubernetes.stacked_etcd)
+    }
+
+    /// Whether nodes are installed from packages and pull their images from a registry.
+    pub(super) fn is_packaged(&self) -> bool {
+        self.flavour == Flavour::Packaged
     }
 
     /// How many hosts come before the first member, in a lab with so many nodes.
@@ -305,21 +288,21 @@ impl Spec {
             return Err(LabError::invalid(reason));
         }
         let kubernetes = self.kubernetes.as_ref();
-        if kubernetes.is_some() && self.layout == Layout::Docker {
+        if kubernetes.is_some() && self.flavour == Flavour::Docker {
             let reason =
                 "with Kubernetes, the lab runs etcd without Docker; leave `--in-docker` out";
             return Err(LabError::invalid(reason));
         }
         self.check_releases()?;
         self.check_installer()?;
-        if self.layout.is_foreign() && self.events {
+        if self.flavour.is_foreign() && self.events {
             let reason = "only Kubespray has a separate etcd for events; leave `--events` out";
             return Err(LabError::invalid(reason));
         }
-        if self.rke2 && (self.layout != Layout::K3s || self.ipv6) {
-            return Err(LabError::invalid("the stand-in for RKE2 needs `--flavour rke2` and IPv4"));
+        if self.flavour == Flavour::Rke2 && self.ipv6 {
+            return Err(LabError::invalid("the stand-in for RKE2 needs IPv4; leave `--ipv6` out"));
         }
-        if self.layout == Layout::Microshift && self.etcd != 1 {
+        if self.flavour == Flavour::Microshift && self.etcd != 1 {
             return Err(LabError::invalid("MicroShift has one node; give `--etcd 1`"));
         }
         if kubernetes.is_some_and(|kubernetes| kubernetes.control_plane == 0) {
@@ -345,8 +328,9 @@ impl Spec {
             (None, true) => "--addons",
             (None, false) => return Ok(()),
         };
-        let platform = (self.minor(), self.runtime, self.layout);
-        let is_default = platform == (KubernetesRelease::V1_36, Runtime::Containerd, Layout::Host);
+        let is_default = self.kubernetes_release == KubernetesRelease::V1_36
+            && self.runtime == Runtime::Containerd
+            && !self.flavour.is_foreign();
         let Some(kubernetes) = self.kubernetes.as_ref().filter(|_| is_default && !self.ipv6) else {
             return Err(LabError::invalid(format!(
                 "`{option}` needs `--flavour kube` with Kubernetes 1.36, containerd and IPv4"
@@ -357,6 +341,7 @@ impl Spec {
         };
         let unsupported = [
             ("--etcd", ![0, kubernetes.control_plane].contains(&self.etcd)),
+            ("--flavour kubeadm", self.flavour.is_plain_kubeadm()),
             ("--haproxy", kubernetes.haproxy),
             ("--addons", self.addons),
             ("--events", self.events),

@@ -2,11 +2,12 @@
 
 use super::{LabError, Spec};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 const FILE: &str = "lab.json";
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 
 /// What a host was booted as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -163,6 +164,8 @@ impl State {
         let path = directory.join(FILE);
         let text = std::fs::read_to_string(&path).map_err(LabError::file("read", &path))?;
         let state: Self = serde_json::from_str(&text)
+            .map(migrate)
+            .and_then(serde_json::from_value)
             .map_err(|error| LabError::State { path: path.clone(), reason: error.to_string() })?;
         if state.version != VERSION {
             let reason = format!("its format version is {}, expected {VERSION}", state.version);
@@ -180,9 +183,68 @@ impl State {
     }
 }
 
+/// Converts version 2, which spread the flavour over four keys and the release of Kubernetes over two.
+fn migrate(mut state: Value) -> Value {
+    if state["version"] != 2 || !state["spec"].is_object() {
+        return state;
+    }
+    state["version"] = VERSION.into();
+    let spec = &mut state["spec"];
+    spec["flavour"] = match spec["layout"].as_str().unwrap_or("host") {
+        _ if spec["packaged"] == true => "packaged",
+        _ if spec["plain_kubeadm"] == true => "kubeadm",
+        _ if spec["rke2"] == true => "rke2",
+        "host" => "kubespray",
+        "openshift3" => "okd3",
+        layout => layout,
+    }
+    .into();
+    let release = spec["kubernetes_release"].as_str().or(spec["kubernetes_version"].as_str());
+    spec["kubernetes_release"] = release.unwrap_or("1.36").into();
+    state
+}
+
 /// Writes a file whole: a reader sees the old text or the new one.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), LabError> {
     let beside: PathBuf = path.with_extension("new");
     std::fs::write(&beside, text).map_err(LabError::file("write", &beside))?;
     std::fs::rename(&beside, path).map_err(LabError::file("write", path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Flavour;
+    use crate::KubernetesRelease::{V1_20, V1_33, V1_36};
+    use serde_json::json;
+
+    #[test]
+    fn a_lab_of_version_2_keeps_its_flavour_and_release() {
+        for (old, expected) in [
+            (json!({}), (Flavour::Kubespray, V1_36)),
+            (
+                json!({"layout": "host", "kubernetes_version": "1.20", "kubernetes_release": null}),
+                (Flavour::Kubespray, V1_20),
+            ),
+            (json!({"layout": "openshift3"}), (Flavour::Okd3, V1_36)),
+            (json!({"layout": "k3s", "rke2": false}), (Flavour::K3s, V1_36)),
+            (json!({"layout": "k3s", "rke2": true}), (Flavour::Rke2, V1_36)),
+            (json!({"plain_kubeadm": true, "packaged": false}), (Flavour::Kubeadm, V1_36)),
+            (
+                json!({"plain_kubeadm": true, "packaged": true, "kubernetes_version": "1.36", "kubernetes_release": "1.33"}),
+                (Flavour::Packaged, V1_33),
+            ),
+        ] {
+            let mut stored =
+                json!(State::new(Spec::new("x"), String::new(), String::new(), Vec::new()));
+            stored["version"] = 2.into();
+            let spec = stored["spec"].as_object_mut().unwrap();
+            spec.retain(|key, _| key != "flavour" && key != "kubernetes_release");
+            spec.extend(old.as_object().cloned().unwrap());
+            let directory = tempfile::tempdir().unwrap();
+            write(&directory.path().join(FILE), &stored.to_string()).unwrap();
+            let spec = State::load(directory.path()).unwrap().spec;
+            assert_eq!((spec.flavour, spec.kubernetes_release), expected, "{old}");
+        }
+    }
 }

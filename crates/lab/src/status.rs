@@ -95,7 +95,7 @@ impl Lab {
         } else {
             String::new()
         };
-        let units = if self.state.spec.packaged { "/usr/lib" } else { "/etc" };
+        let units = if self.state.spec.is_packaged() { "/usr/lib" } else { "/etc" };
         format!(
             "unit() {{
                 if test -e /etc/systemd/system/$1.service || test -e {units}/systemd/system/$1.service; then

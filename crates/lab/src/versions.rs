@@ -1,11 +1,21 @@
 //! Defines the releases of Kubernetes and containerd that a lab can have, and which of them go together.
 
-use super::{EtcdVersion, KubernetesVersion, LabError, Layout, Runtime, Spec};
+use super::{EtcdVersion, LabError, Runtime, Spec};
 use serde::{Deserialize, Serialize};
 
-/// A minor release of Kubernetes. Unlike [`KubernetesVersion`], this list can grow.
+/// A minor release of Kubernetes. The default is the one that Kubespray installs.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, clap::ValueEnum,
+    Debug,
+    Clone,
+    Copy,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Serialize,
+    Deserialize,
+    clap::ValueEnum,
 )]
 pub enum KubernetesRelease {
     /// Built from Debian's source package
@@ -37,6 +47,7 @@ pub enum KubernetesRelease {
     #[serde(rename = "1.34")]
     V1_34,
     /// Built from its Go modules
+    #[default]
     #[value(name = "1.36")]
     #[serde(rename = "1.36")]
     V1_36,
@@ -86,34 +97,17 @@ impl KubernetesRelease {
             Self::V1_20 | Self::V1_34 | Self::V1_36 => None,
         }
     }
-
-    /// The same release as a [`KubernetesVersion`], if the lab builds it from source.
-    pub(super) fn built(self) -> Option<KubernetesVersion> {
-        match self {
-            Self::V1_20 => Some(KubernetesVersion::V1_20),
-            Self::V1_36 => Some(KubernetesVersion::V1_36),
-            _ => None,
-        }
-    }
 }
 
 impl Spec {
-    /// The release of Kubernetes that the nodes start with.
-    pub(super) fn minor(&self) -> KubernetesRelease {
-        self.kubernetes_release.unwrap_or(match self.kubernetes_version {
-            KubernetesVersion::V1_20 => KubernetesRelease::V1_20,
-            KubernetesVersion::V1_36 => KubernetesRelease::V1_36,
-        })
-    }
-
     /// The release of containerd that the nodes have.
     pub(super) fn containerd_release(&self) -> ContainerdRelease {
-        self.containerd.unwrap_or(self.minor().containerd())
+        self.containerd.unwrap_or(self.kubernetes_release.containerd())
     }
 
     /// Refuses releases that do not go together, and options that packaged hosts are not set up for.
     pub(super) fn check_releases(&self) -> Result<(), LabError> {
-        let (minor, is_containerd) = (self.minor(), self.runtime == Runtime::Containerd);
+        let (minor, is_containerd) = (self.kubernetes_release, self.runtime == Runtime::Containerd);
         let has_other_containerd = self.containerd_release() != minor.containerd();
         let reason = if self.runs_rke()
             && (minor != KubernetesRelease::V1_30 || self.ipv6 || !is_containerd)
@@ -121,14 +115,14 @@ impl Spec {
             "the lab runs RKE with Kubernetes 1.30, its own Docker and IPv4"
         } else if !is_containerd && minor != KubernetesRelease::V1_36 {
             "the lab runs Kubernetes before 1.36 only on containerd; leave `--runtime` out"
-        } else if has_other_containerd && minor.built().is_some() {
+        } else if has_other_containerd
+            && matches!(minor, KubernetesRelease::V1_20 | KubernetesRelease::V1_36)
+        {
             "`--containerd` needs `--kubernetes` 1.29 to 1.34"
-        } else if self.upgradable && !(self.packaged && minor.next().is_some()) {
+        } else if self.upgradable && !(self.is_packaged() && minor.next().is_some()) {
             "`--upgradable` needs `--flavour packaged` and `--kubernetes` 1.29 to 1.33"
-        } else if !self.packaged {
+        } else if !self.is_packaged() {
             return Ok(());
-        } else if !self.plain_kubeadm || self.layout != Layout::Host {
-            "a packaged lab has plain kubeadm; use `--flavour packaged`"
         } else {
             let unsupported = [
                 ("--kubernetes 1.20", minor == KubernetesRelease::V1_20),
@@ -151,11 +145,11 @@ impl Spec {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Flavour;
     use KubernetesRelease::{V1_20, V1_29, V1_34, V1_36};
 
     fn packaged(release: KubernetesRelease) -> Spec {
-        let kubernetes_release = Some(release);
-        Spec { packaged: true, plain_kubeadm: true, kubernetes_release, ..Spec::stacked("x") }
+        Spec { flavour: Flavour::Packaged, kubernetes_release: release, ..Spec::stacked("x") }
     }
 
     #[test]
@@ -165,9 +159,11 @@ mod tests {
         for (spec, reason) in [
             (Spec { containerd, ..packaged(V1_36) }, "`--containerd` needs"),
             (Spec { upgradable: true, ..packaged(V1_34) }, "`--upgradable` needs"),
-            (Spec { upgradable: true, packaged: false, ..packaged(V1_29) }, "`--upgradable` needs"),
+            (
+                Spec { upgradable: true, flavour: Flavour::Kubeadm, ..packaged(V1_29) },
+                "`--upgradable` needs",
+            ),
             (Spec { runtime: Runtime::Crio, ..packaged(V1_29) }, "only on containerd"),
-            (Spec { plain_kubeadm: false, ..packaged(V1_29) }, "use `--flavour packaged`"),
             (Spec { ipv6: true, ..packaged(V1_29) }, "`--ipv6` does not work"),
             (packaged(V1_20), "`--kubernetes 1.20` does not work"),
         ] {

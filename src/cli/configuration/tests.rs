@@ -1,4 +1,5 @@
 use super::*;
+use crate::cli::options::sources::VaultArgs;
 use rrecover_base::redact::Redactor;
 
 /// A working directory with an `ansible.cfg`, and an environment.

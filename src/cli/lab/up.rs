@@ -4,28 +4,34 @@ use super::Which;
 use clap::{Args, ValueEnum};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_lab::{
-    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Kubernetes, KubernetesRelease,
-    KubernetesVersion, Kubespray, Lab, LabError, Layout, Runtime, Spec, render_status,
+    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Flavour, Kubernetes,
+    KubernetesRelease, Kubespray, Lab, LabError, Runtime, Spec, render_status,
 };
 use std::path::PathBuf;
 
 /// What runs on the hosts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Flavour {
+pub(crate) enum FlavourName {
     /// etcd alone
     Etcd,
-    /// Kubernetes, installed by kubeadm; the value `kubeadm` implies `--plain-kubeadm`, `packaged` implies `--packaged`, and `kubespray` uses `--kubespray`
-    #[value(aliases = ["kubeadm", "packaged", "kubespray"])]
+    /// Kubernetes, installed by kubeadm in Kubespray's layout
     Kube,
+    /// Kubernetes as kubeadm's documentation leaves it: stacked etcd, and nothing that Kubespray adds
+    Kubeadm,
+    /// Like `kubeadm`, with nodes that are installed from packages and pull their images from a registry
+    Packaged,
+    /// Kubernetes, built by the checkout in `--kubespray`
+    Kubespray,
     /// etcd and masters as openshift-ansible lays them out
     Okd3,
     /// etcd as the OpenShift 4 operator lays it out
     Openshift4,
     /// etcd as RKE 1 lays it out; with `--control-plane` or `--workers`, a cluster that `rke up` builds
     Rke1,
-    /// etcd in k3s servers; the value `rke2` implies `--rke2`
-    #[value(alias = "rke2")]
+    /// etcd in k3s servers
     K3s,
+    /// Stand-ins for RKE2 servers, whose etcd and API server are static pods
+    Rke2,
     /// etcd as MicroShift runs it, on one node
     Microshift,
     /// etcd as k0s controllers run it
@@ -38,11 +44,8 @@ pub(crate) enum Flavour {
 pub(crate) struct KubeArgs {
     /// What runs on the hosts
     #[arg(long, value_enum, default_value = "etcd")]
-    pub flavour: Flavour,
-    /// The version of Kubernetes if `release` has none. The command line sets only `release`.
-    #[arg(skip)]
-    pub kubernetes: Option<KubernetesVersion>,
-    /// Version of Kubernetes, with `--flavour kube` [default: 1.36, or the newest available here; 1.33 with `--packaged`]
+    pub flavour: FlavourName,
+    /// Version of Kubernetes, with `--flavour kube` [default: 1.36, or the newest available here; 1.33 with `--flavour packaged`]
     #[arg(long = "kubernetes", value_enum, value_name = "VERSION")]
     pub release: Option<KubernetesRelease>,
     /// Version of containerd, with Kubernetes 1.29 to 1.34 [default: 1.6 up to 1.30, 1.7 up to 1.33, then 2]
@@ -60,18 +63,9 @@ pub(crate) struct KubeArgs {
     /// Let kubeadm run etcd, with a member on every control plane, with `--flavour kube`
     #[arg(long)]
     pub stacked_etcd: bool,
-    /// Leave the cluster as kubeadm's documentation does: stacked etcd, and nothing that Kubespray adds
-    #[arg(long, default_value_if("flavour", "kubeadm", "true"), conflicts_with_all = ["etcd", "kubespray"])]
-    pub plain_kubeadm: bool,
-    /// Like `--plain-kubeadm`, with nodes that are installed from packages and pull their images from a registry
-    #[arg(long, default_value_if("flavour", "packaged", "true"), conflicts_with = "kubespray")]
-    pub packaged: bool,
     /// How a cluster from packages is built.
     #[command(flatten)]
     pub choices: Choices,
-    /// Run stand-ins for RKE2 servers, whose etcd and API server are static pods, with `--flavour k3s`
-    #[arg(long, default_value_if("flavour", "rke2", "true"))]
-    pub rke2: bool,
     /// Also offer the packages and images of the next minor version, with `--flavour packaged`
     #[arg(long)]
     pub upgradable: bool,
@@ -95,14 +89,14 @@ pub(crate) struct KubeArgs {
 impl KubeArgs {
     /// Whether the cluster is as kubeadm's documentation leaves it.
     fn is_plain(&self) -> bool {
-        self.plain_kubeadm || self.packaged
+        matches!(self.flavour, FlavourName::Kubeadm | FlavourName::Packaged)
     }
 
     /// The release that was chosen, or the default of a packaged lab or of RKE.
     fn release(&self) -> Option<KubernetesRelease> {
-        let needs_default = self.packaged && self.kubernetes.is_none();
+        let needs_default = self.flavour == FlavourName::Packaged;
         let runs_rke =
-            self.flavour == Flavour::Rke1 && self.control_plane.or(self.workers).is_some();
+            self.flavour == FlavourName::Rke1 && self.control_plane.or(self.workers).is_some();
         let default = needs_default.then_some(KubernetesRelease::V1_33);
         self.release.or(default).or(runs_rke.then_some(KubernetesRelease::V1_30))
     }
@@ -110,26 +104,32 @@ impl KubeArgs {
     /// The Kubernetes, if the flavour has one; options about it need that flavour.
     fn kubernetes(&self) -> Result<Option<Kubernetes>, LabError> {
         let given = [
-            ("--kubernetes", self.kubernetes.is_some() || self.release.is_some()),
+            ("--kubernetes", self.release.is_some()),
             ("--containerd", self.containerd.is_some()),
             ("--runtime", self.runtime.is_some()),
             ("--control-plane", self.control_plane.is_some()),
             ("--workers", self.workers.is_some()),
             ("--stacked-etcd", self.stacked_etcd),
-            ("--plain-kubeadm", self.plain_kubeadm),
-            ("--packaged", self.packaged),
             ("--haproxy", self.haproxy),
         ];
         let given = given.into_iter().find(|(_, given)| *given);
         match (self.flavour, given) {
-            (Flavour::Kube, _)
-            | (Flavour::Okd3, Some(("--control-plane" | "--workers" | "--haproxy", _)))
-            | (Flavour::Rke1, Some(("--control-plane" | "--workers", _))) => Ok(Some(Kubernetes {
-                control_plane: self.control_plane.unwrap_or(3),
-                workers: self.workers.unwrap_or(1),
-                stacked_etcd: self.stacked_etcd || self.is_plain(),
-                haproxy: self.haproxy,
-            })),
+            (
+                FlavourName::Kube
+                | FlavourName::Kubeadm
+                | FlavourName::Packaged
+                | FlavourName::Kubespray,
+                _,
+            )
+            | (FlavourName::Okd3, Some(("--control-plane" | "--workers" | "--haproxy", _)))
+            | (FlavourName::Rke1, Some(("--control-plane" | "--workers", _))) => {
+                Ok(Some(Kubernetes {
+                    control_plane: self.control_plane.unwrap_or(3),
+                    workers: self.workers.unwrap_or(1),
+                    stacked_etcd: self.stacked_etcd || self.is_plain(),
+                    haproxy: self.haproxy,
+                }))
+            }
             (_, None) => Ok(None),
             (_, Some((option, _))) => {
                 let reason = format!("`{option}` needs Kubernetes; add `--flavour kube`");
@@ -186,35 +186,34 @@ pub(crate) struct UpArgs {
 }
 
 impl UpArgs {
-    /// How etcd is laid out in the chosen flavour.
-    fn layout(&self) -> Result<Layout, LabError> {
-        Ok(match self.kube.flavour {
-            Flavour::Okd3
-            | Flavour::Openshift4
-            | Flavour::Rke1
-            | Flavour::K3s
-            | Flavour::Microshift
-            | Flavour::K0s
-                if self.in_docker =>
-            {
+    /// The flavour that `--flavour` and `--in-docker` select.
+    fn flavour(&self) -> Result<Flavour, LabError> {
+        let flavour = match self.kube.flavour {
+            FlavourName::Etcd | FlavourName::Kube | FlavourName::Kubespray => Flavour::Kubespray,
+            FlavourName::Kubeadm => Flavour::Kubeadm,
+            FlavourName::Packaged => Flavour::Packaged,
+            FlavourName::Okd3 => Flavour::Okd3,
+            FlavourName::Openshift4 => Flavour::Openshift4,
+            FlavourName::Rke1 => Flavour::Rke1,
+            FlavourName::K3s => Flavour::K3s,
+            FlavourName::Rke2 => Flavour::Rke2,
+            FlavourName::Microshift => Flavour::Microshift,
+            FlavourName::K0s => Flavour::K0s,
+        };
+        match (flavour, self.in_docker) {
+            (_, false) => Ok(flavour),
+            (Flavour::Kubespray, true) => Ok(Flavour::Docker),
+            (_, true) => {
                 let reason = "the chosen distribution runs etcd itself; leave `--in-docker` out";
-                return Err(LabError::Invalid { reason: reason.to_owned() });
+                Err(LabError::Invalid { reason: reason.to_owned() })
             }
-            Flavour::Okd3 => Layout::Openshift3,
-            Flavour::Openshift4 => Layout::Openshift4,
-            Flavour::Rke1 => Layout::Rke1,
-            Flavour::K3s => Layout::K3s,
-            Flavour::Microshift => Layout::Microshift,
-            Flavour::K0s => Layout::K0s,
-            _ if self.in_docker => Layout::Docker,
-            _ => Layout::Host,
-        })
+        }
     }
 
     fn spec(self) -> Result<Spec, LabError> {
         let kubernetes = self.kube.kubernetes()?;
         let release = self.kube.release();
-        let layout = self.layout()?;
+        let flavour = self.flavour()?;
         let data = match (self.data_size, self.mounted_data) {
             (Some(size), _) => DataDirectory::Sized(size),
             (None, true) => DataDirectory::Mounted,
@@ -226,20 +225,16 @@ impl UpArgs {
             etcd: self.etcd.unwrap_or(match self.kube.flavour {
                 _ if self.kube.stacked_etcd || self.kube.is_plain() => 0,
                 _ if self.kube.kubespray.is_some() => self.kube.control_plane.unwrap_or(3),
-                Flavour::Microshift => 1,
+                FlavourName::Microshift => 1,
                 _ => 3,
             }),
             kubernetes,
-            kubernetes_version: self.kube.kubernetes.unwrap_or_default(),
-            kubernetes_release: release,
+            kubernetes_release: release.unwrap_or_default(),
             containerd: self.kube.containerd,
-            packaged: self.kube.packaged,
             choices: self.kube.choices,
-            rke2: self.kube.rke2,
             upgradable: self.kube.upgradable,
             runtime: self.kube.runtime.unwrap_or_default(),
             addons: self.kube.addons,
-            plain_kubeadm: self.kube.is_plain(),
             kubespray: self
                 .kube
                 .kubespray
@@ -251,7 +246,7 @@ impl UpArgs {
                 .unwrap_or_default(),
             data,
             events: self.events,
-            layout,
+            flavour,
             sudo_password: self.sudo_password,
             ipv6: self.ipv6,
             subnet: Some(self.subnet).filter(|subnet| subnet != "auto"),
@@ -262,10 +257,9 @@ impl UpArgs {
 
 /// Starts the lab, and says how to use it.
 pub(super) async fn run(up: UpArgs) -> Result<String, Failure> {
-    let chosen =
-        up.etcd_version.is_some() || up.kube.kubernetes.is_some() || up.kube.release().is_some();
+    let chosen = up.etcd_version.is_some() || up.kube.release().is_some();
     let sites = up.kube.site.clone();
-    if !sites.is_empty() && (!up.kube.plain_kubeadm || up.kube.packaged) {
+    if !sites.is_empty() && up.kube.flavour != FlavourName::Kubeadm {
         return Err(Failure::new(Kind::Usage, "`--site` needs `--flavour kubeadm`"));
     }
     let spec = up.spec()?;
@@ -332,22 +326,18 @@ mod tests {
             directory: Some("/d".into()),
             etcd: 5,
             kubernetes: None,
-            kubernetes_version: KubernetesVersion::default(),
-            kubernetes_release: None,
+            kubernetes_release: KubernetesRelease::default(),
             containerd: None,
-            packaged: false,
             choices: Choices::default(),
-            rke2: false,
             upgradable: false,
             runtime: Runtime::default(),
             addons: false,
-            plain_kubeadm: false,
             kubespray: None,
             spare: 2,
             etcd_version: EtcdVersion::V3_4,
             data: DataDirectory::Sized("256m".to_owned()),
             events: true,
-            layout: Layout::Docker,
+            flavour: Flavour::Docker,
             sudo_password: true,
             ipv6: true,
             subnet: Some("10.1.2.0/24".to_owned()),
@@ -371,9 +361,8 @@ mod tests {
     #[test]
     fn the_flavour_packaged_is_plain_kubeadm_with_the_etcd_of_its_release() {
         let expected = Spec {
-            packaged: true,
-            plain_kubeadm: true,
-            kubernetes_release: Some(KubernetesRelease::V1_33),
+            flavour: Flavour::Packaged,
+            kubernetes_release: KubernetesRelease::V1_33,
             etcd_version: EtcdVersion::V3_5,
             ..Spec::stacked("lab")
         };

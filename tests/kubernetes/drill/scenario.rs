@@ -2,7 +2,7 @@
 
 use fastrand::Rng;
 use rrecover_lab::KubernetesRelease::V1_33;
-use rrecover_lab::{EtcdVersion, Kubernetes, Layout, Spec};
+use rrecover_lab::{EtcdVersion, Flavour, Kubernetes, Spec};
 
 /// A cluster with three members.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,10 +124,10 @@ impl Kind {
         };
         let spec = match self {
             Self::Etcd(etcd_version) => return Spec { etcd_version, ..Spec::new("") },
-            Self::K3s => return Spec { layout: Layout::K3s, ..Spec::new("") },
+            Self::K3s => return Spec { flavour: Flavour::K3s, ..Spec::new("") },
             Self::Stacked => Spec {
                 kubernetes: kubernetes(3, 0, true),
-                plain_kubeadm: true,
+                flavour: Flavour::Kubeadm,
                 ..Spec::stacked("")
             },
             Self::Kubespray => {

@@ -10,13 +10,13 @@ use crate::{
     worst_day,
 };
 use rrecover_lab::KubernetesRelease::{V1_29, V1_31, V1_33, V1_36};
-use rrecover_lab::{Choices, Topology};
+use rrecover_lab::{Choices, Flavour, Topology};
 use rrecover_lab::{DataDirectory, Kubernetes, Runtime, Spec};
 
 /// kubeadm's defaults, with the manual's inventory of names and addresses.
 fn plain(control_plane: usize, workers: usize) -> Spec {
     let kubernetes = Kubernetes { control_plane, workers, stacked_etcd: true, haproxy: false };
-    Spec { kubernetes: Some(kubernetes), plain_kubeadm: true, ..Spec::stacked("") }
+    Spec { kubernetes: Some(kubernetes), flavour: Flavour::Kubeadm, ..Spec::stacked("") }
 }
 
 /// The same, with the versions that the seed selects.
@@ -26,7 +26,7 @@ fn kubeadm(control_plane: usize, workers: usize) -> Spec {
 
 /// kubeadm's defaults on hosts that are installed from packages, and pull their images.
 pub(crate) fn from_packages(control_plane: usize, workers: usize) -> Spec {
-    Spec { packaged: true, ..plain(control_plane, workers) }
+    Spec { flavour: Flavour::Packaged, ..plain(control_plane, workers) }
 }
 
 /// A control plane, a worker, and three etcd hosts as kubeadm's documentation sets them up.

@@ -11,7 +11,7 @@ use quorum::{
     a_resumed_reset_restarts_the_other_hosts, hosts_outside_the_limit_are_not_restarted,
     quorum_is_lost_and_recovered,
 };
-use rrecover_lab::{Layout, Spec};
+use rrecover_lab::{Flavour, Spec};
 use total_loss::a_lost_server_comes_back_without_a_registry;
 use upkeep::certificates_are_renewed_and_a_server_leaves;
 
@@ -34,7 +34,7 @@ const HEALTHY: &str = "Kubernetes is healthy";
 
 /// Boots a lab, and waits until each server's node names its member.
 async fn servers(tag: &str, etcd: usize, spare: usize) -> Rehearsal {
-    let spec = Spec { etcd, spare, layout: Layout::K3s, rke2: true, ..Spec::new("") };
+    let spec = Spec { etcd, spare, flavour: Flavour::Rke2, ..Spec::new("") };
     let lab = Rehearsal::with(tag, spec).await;
     let members = format!("{KUBECTL} get nodes -o yaml | grep -c etcd.rke2.cattle.io/node-name:");
     until(&lab, "node1", &format!("[ \"$({members})\" = {etcd} ]")).await;

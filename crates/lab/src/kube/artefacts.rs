@@ -60,10 +60,10 @@ impl Artefacts {
 /// Everything, with an etcd image from `etcd`'s programs. `image` is the host image: what is
 /// linked against libraries takes them from there.
 pub(crate) async fn need(spec: &Spec, etcd: &Path, image: &str) -> Result<Artefacts, LabError> {
-    if spec.packaged {
+    if spec.is_packaged() {
         return packaged::repository::need(spec, etcd, image).await.map(Artefacts);
     }
-    let programs = programs::of_release(spec.minor()).await?;
+    let programs = programs::of(spec.kubernetes_release).await?;
     runtime::need(spec.runtime).await?;
     let runtime = runtime::containerd(spec).await?.unwrap_or_else(|| programs.clone());
     let built = format!("{}{}", programs.display(), runtime.display());

@@ -18,7 +18,7 @@ const KUBEADM: Duration = Duration::from_secs(480);
 /// Makes the cluster and waits until every node is ready and every API server answers.
 pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabError> {
     let spec = &lab.state.spec;
-    let etcd = if spec.packaged {
+    let etcd = if spec.is_packaged() {
         packaged::repository::etcd_tag(&programs::need(spec.etcd_version).await?).await?
     } else {
         spec.etcd_version.number().to_owned()
@@ -28,8 +28,8 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
         layout: Layout::of(spec),
         runtime: spec.runtime,
         ipv6: spec.ipv6,
-        plain: spec.plain_kubeadm,
-        packaged: spec.packaged,
+        plain: spec.flavour.is_plain_kubeadm(),
+        packaged: spec.is_packaged(),
         shared_endpoint: packaged::endpoint::shared(lab)?,
         release: &spec.release(),
         hosts: lab.hosts(),
@@ -42,11 +42,11 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
     let workers = cluster.of_role(Role::Worker);
     let Some((first, others)) = control_plane.split_first() else { return Ok(()) };
     tracing::info!("creating a cluster of {} nodes", control_plane.len() + workers.len());
-    if spec.packaged {
+    if spec.is_packaged() {
         try_join(packaged::etcd::start(lab, first), packaged::endpoint::before_init(lab)).await?;
     }
     let configuration = here_document("/etc/kubernetes/kubeadm-config.yaml", &cluster.init(first)?);
-    let upload = if spec.packaged && others.is_empty() { "" } else { "--upload-certs" };
+    let upload = if spec.is_packaged() && others.is_empty() { "" } else { "--upload-certs" };
     let init = format!(
         "kubeadm init --config /etc/kubernetes/kubeadm-config.yaml --skip-phases=addon {} {upload}",
         preflight(spec)
@@ -67,7 +67,7 @@ pub(crate) async fn boot(lab: &Lab, kubernetes: &Kubernetes) -> Result<(), LabEr
     };
     let join_workers = try_join_all(workers.iter().map(|host| join(spec, &cluster, host)));
     try_join(join_control_plane, join_workers).await?;
-    if spec.packaged {
+    if spec.is_packaged() {
         packaged::endpoint::after_joins(lab, others).await?;
         packaged::authorities::place(lab).await?;
     }
@@ -94,7 +94,7 @@ async fn join(spec: &Spec, cluster: &Cluster<'_>, host: &Host) -> Result<(), Lab
 
 /// kubeadm's option for its preflight phase. That phase pulls the images, but a container fails its checks of the machine.
 fn preflight(spec: &Spec) -> &'static str {
-    if spec.packaged { "--ignore-preflight-errors=all" } else { "--skip-phases=preflight" }
+    if spec.is_packaged() { "--ignore-preflight-errors=all" } else { "--skip-phases=preflight" }
 }
 
 /// Writes files that hold secrets, runs kubeadm and points the host at the API server it is to use.

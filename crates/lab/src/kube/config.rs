@@ -45,7 +45,7 @@ pub(super) enum Layout {
 impl Layout {
     /// Kubespray's own etcd is external, and it installs no packages.
     pub(super) fn of(spec: &Spec) -> Self {
-        if spec.is_stacked() || spec.packaged { Self::Kubeadm } else { Self::Kubespray }
+        if spec.is_stacked() || spec.is_packaged() { Self::Kubeadm } else { Self::Kubespray }
     }
 
     /// Where Kubernetes' certificates are.
@@ -81,7 +81,7 @@ pub(super) struct Cluster<'a> {
     pub(super) token: Secret,
     pub(super) certificate_key: Secret,
     pub(super) ipv6: bool,
-    /// See [`Spec::plain_kubeadm`].
+    /// See [`crate::Flavour::is_plain_kubeadm`].
     pub(super) plain: bool,
     /// See [`Spec::packaged`].
     pub(super) packaged: bool,
@@ -206,7 +206,7 @@ pub(super) fn containerd(spec: &Spec) -> String {
     };
     let Release { registry, pause, .. } = spec.release();
     let text = text.replace("PAUSE", &format!("{registry}/pause:{pause}"));
-    if !spec.packaged {
+    if !spec.is_packaged() {
         return text;
     }
     // The pod network's configuration is placed by hand, so containerd gets no template for it.

@@ -28,7 +28,7 @@ pub(crate) async fn install(
     artefacts: &Artefacts,
 ) -> Result<(), LabError> {
     match host.role {
-        _ if spec.packaged => packaged::install(spec, host).await,
+        _ if spec.is_packaged() => packaged::install(spec, host).await,
         Role::ControlPlane | Role::Worker => {
             install_node(spec, kubernetes, host, hosts, artefacts).await
         }
@@ -108,7 +108,7 @@ fn files(
         let path = "/etc/containerd/pod-network.conflist";
         files.push((path.to_owned(), pod_network_template(true)));
     }
-    if host.role == Role::Worker && !kubernetes.haproxy && !spec.plain_kubeadm {
+    if host.role == Role::Worker && !kubernetes.haproxy && !spec.flavour.is_plain_kubeadm() {
         files.push(("/etc/nginx/nginx.conf".to_owned(), nginx(hosts)));
         let manifest = "/etc/kubernetes/manifests/nginx-proxy.yml";
         files.push((manifest.to_owned(), NGINX_MANIFEST.to_owned()));

@@ -39,5 +39,5 @@ pub(super) use faults::{
 };
 pub(super) use install::{install, load_images};
 pub use programs::need as programs;
-pub(super) use programs::{of as programs_of, of_release as programs_of_release};
+pub(super) use programs::of as programs_of;
 pub(super) use runtime::{LAB_RUNC, cri_dockerd};

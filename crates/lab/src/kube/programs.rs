@@ -2,17 +2,17 @@
 //! Go modules. The releases between them are fetched from conda-forge.
 
 use crate::process::Process;
-use crate::{KubernetesRelease, KubernetesVersion, LabError, cache, debian, prerequisites};
+use crate::{KubernetesRelease, LabError, cache, debian, prerequisites};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Its source package holds [`KubernetesVersion::V1_20`].
+/// Its source package holds [`KubernetesRelease::V1_20`].
 pub(super) const SUITE: &str = "bookworm";
 const SCRIPT: &str = include_str!("../scripts/kube/build-programs.sh");
 const MODULES_SCRIPT: &str = include_str!("../scripts/kube/build-modules.sh");
 const FETCH_SCRIPT: &str = include_str!("../scripts/kube/fetch-programs.sh");
 const CRICTL_SCRIPT: &str = include_str!("../scripts/kube/build-crictl.sh");
-/// containerd, runc, crictl and the CNI plugins, as Kubespray installs them with [`KubernetesVersion::V1_36`].
+/// containerd, runc, crictl and the CNI plugins, as Kubespray installs them with [`KubernetesRelease::V1_36`].
 const BESIDE: [&str; 4] = ["2.3.4", "1.4.4", CRICTL, "1.9.1"];
 const CRICTL: &str = "1.34.0";
 /// About 400 MB.
@@ -34,38 +34,34 @@ const NEEDED: [(&str, &str); 6] = [
 
 /// A directory that holds kubeadm, kubelet, the three programs of the control plane and `pause`, all 1.20.
 pub async fn need() -> Result<PathBuf, LabError> {
-    of(KubernetesVersion::V1_20).await
+    of(KubernetesRelease::V1_20).await
 }
 
-/// The same of any version. Today's has kubectl, containerd, runc, crictl and `cni/` besides.
-pub(crate) async fn of(version: KubernetesVersion) -> Result<PathBuf, LabError> {
-    match version {
-        KubernetesVersion::V1_20 => {
-            let number = KubernetesRelease::V1_20.details().version;
+/// The same of any release. 1.36 has kubectl, containerd, runc, crictl and `cni/` besides; those from conda-forge have
+/// kubectl and crictl, but no container runtime.
+pub(crate) async fn of(release: KubernetesRelease) -> Result<PathBuf, LabError> {
+    let number = release.details().version;
+    match release {
+        KubernetesRelease::V1_20 => {
             let key = cache::key(&[SUITE, &TOOLS.concat(), SCRIPT]);
             cache::need(&format!("kubernetes-{number}-{key}"), build).await
         }
-        KubernetesVersion::V1_36 => {
-            let number = KubernetesRelease::V1_36.details().version;
+        KubernetesRelease::V1_36 => {
             let key = cache::key(&[&BESIDE.concat(), MODULES_SCRIPT]);
             let build = async |place: &Path| build_modules(number, place).await;
             cache::need(&format!("kubernetes-{number}-{key}"), build).await
         }
+        _ => from_conda_forge(number).await,
     }
 }
 
-/// The same of any release. Those from conda-forge have kubectl and crictl, but no container runtime.
-pub(crate) async fn of_release(release: KubernetesRelease) -> Result<PathBuf, LabError> {
-    if let Some(version) = release.built() {
-        return of(version).await;
-    }
+async fn from_conda_forge(number: &str) -> Result<PathBuf, LabError> {
     let crictl = cache::filled(&format!("crictl-{CRICTL}"), async |out| {
         tracing::info!("building crictl from its Go module");
         let build = Process::new("nice").args(["sh", "-s", CRICTL]).arg(out).directory(out);
         build.input(CRICTL_SCRIPT).deadline(BUILD).output().await.map(drop)
     })
     .await?;
-    let number = release.details().version;
     let name = format!("kubernetes-{number}-{}", cache::key(&[CRICTL, FETCH_SCRIPT]));
     cache::filled(&name, async |out| fetch(number, &crictl.join("crictl"), out).await).await
 }

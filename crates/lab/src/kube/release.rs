@@ -58,7 +58,7 @@ impl KubernetesRelease {
 impl Spec {
     /// The release that the nodes start with.
     pub(crate) fn release(&self) -> Release {
-        let release = self.minor().details();
-        if self.packaged { Release { registry: REGISTRY, ..release } } else { release }
+        let release = self.kubernetes_release.details();
+        if self.is_packaged() { Release { registry: REGISTRY, ..release } } else { release }
     }
 }

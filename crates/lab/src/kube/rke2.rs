@@ -21,7 +21,7 @@ const IMAGES: &str = "/var/lib/rancher/rke2/agent/images";
 
 /// The lab whose binaries and images the stand-in runs. Its etcd is of the release that k3s's code restores for.
 fn donor() -> Spec {
-    Spec { kubernetes_release: Some(KubernetesRelease::V1_33), ..Spec::stacked("") }
+    Spec { kubernetes_release: KubernetesRelease::V1_33, ..Spec::stacked("") }
 }
 
 /// Returns the files of a server, each with its directory on a host. They are built the first time.

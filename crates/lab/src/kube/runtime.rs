@@ -5,7 +5,7 @@ use crate::container::{container, unpack};
 use crate::process::Process;
 use crate::state::Host;
 use crate::{
-    ContainerdRelease, KubernetesVersion, LabError, Runtime, Spec, cache, debian, image,
+    ContainerdRelease, KubernetesRelease, LabError, Runtime, Spec, cache, debian, image,
     install_docker, prerequisites,
 };
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ cat >"$archive"
 tar -xOf "$archive" manifest.json | grep -o '"RepoTags":\["[^"]*' | cut -d '"' -f 4 | while read -r image; do
     skopeo --insecure-policy copy -q "docker-archive:$archive:$image" "containers-storage:$image"
 done"#;
-/// The release that goes with [`KubernetesVersion::V1_36`] and is a Go module, and skopeo's.
+/// The release that goes with [`KubernetesRelease::V1_36`] and is a Go module, and skopeo's.
 const CRIO_RELEASES: [&str; 2] = ["1.34.0", "1.19.0"];
 const CRI_DOCKERD_RELEASE: &str = "0.4.3";
 /// The parts of CRI-O that are not written in Go, and the tool that sets their library path.
@@ -91,7 +91,7 @@ pub(super) async fn containerd(spec: &Spec) -> Result<Option<PathBuf>, LabError>
         })
         .await
         .map(Some),
-        ContainerdRelease::V2 => super::programs::of(KubernetesVersion::V1_36).await.map(Some),
+        ContainerdRelease::V2 => super::programs::of(KubernetesRelease::V1_36).await.map(Some),
     }
 }
 

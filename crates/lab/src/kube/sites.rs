@@ -23,14 +23,14 @@ pub fn site(name: &str) -> Result<String, String> {
 }
 
 impl Lab {
-    /// Applies sites to a lab with `plain_kubeadm`, once, and waits for the API. The lab's own probes and faults keep
+    /// Applies sites to a lab of the flavour `kubeadm`, once, and waits for the API. The lab's own probes and faults keep
     /// assuming kubeadm's defaults.
     ///
     /// # Errors
     /// A name is unknown, the lab has another flavour, or the cluster does not start again.
     pub async fn apply_sites(&mut self, names: &[&str]) -> Result<(), LabError> {
         names.iter().try_for_each(|name| site(name).map(drop)).map_err(LabError::invalid)?;
-        if !self.state.spec.plain_kubeadm || self.state.spec.packaged {
+        if self.state.spec.flavour != crate::Flavour::Kubeadm {
             return Err(LabError::invalid("sites need `--flavour kubeadm`"));
         }
         let groups = self.groups().clone();

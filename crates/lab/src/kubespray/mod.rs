@@ -58,7 +58,7 @@ impl Installer {
             pip.arg(out).arg("-r").arg(&requirements).deadline(DEADLINE).output().await.map(drop)
         })
         .await?;
-        let binaries = kube::programs_of_release(spec.minor()).await?;
+        let binaries = kube::programs_of(spec.kubernetes_release).await?;
         let key = cache::key(&[MIRROR, &images.directory().to_string_lossy()]);
         let mirror = cache::filled(&format!("kubespray-mirror-{key}"), async |out| {
             let pack = Process::new("python3").args(["-", "pack"]).input(MIRROR).deadline(DEADLINE);

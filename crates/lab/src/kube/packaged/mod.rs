@@ -39,7 +39,7 @@ const INSTALL: Duration = Duration::from_secs(600);
 /// Returns the script that gives a new host the apt source and its rules of access, and the bastion its services. It
 /// prints nothing on standard output, and is empty for other flavours.
 pub(crate) fn prepare(spec: &Spec, host: &Host) -> String {
-    if !spec.packaged {
+    if !spec.is_packaged() {
         return String::new();
     }
     let own = match (host.role, spec.choices.access) {

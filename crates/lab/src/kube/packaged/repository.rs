@@ -31,8 +31,11 @@ pub(in super::super) async fn need(
     host_image: &str,
 ) -> Result<PathBuf, LabError> {
     let mut releases = Vec::new();
-    for minor in [spec.minor()].into_iter().chain(spec.minor().next().filter(|_| spec.upgradable)) {
-        releases.push((minor.details(), programs::of_release(minor).await?));
+    for minor in [spec.kubernetes_release]
+        .into_iter()
+        .chain(spec.kubernetes_release.next().filter(|_| spec.upgradable))
+    {
+        releases.push((minor.details(), programs::of(minor).await?));
     }
     let containerd = runtime::containerd(spec).await?.unwrap_or_default();
     let debian = from_debian(host_image).await?;
