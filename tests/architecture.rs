@@ -17,6 +17,9 @@ const PLAYBOOK: &[(&str, &[&str])] = &[
     ("vault", &["program"]),
 ];
 
+/// The modules of the playbook engine that import nothing, and that all others may import.
+const SHARED: [&str; 4] = ["percent", "testing", "wildcard", "words"];
+
 /// The words that name each family of distributions, and the folders that are its home. Kubespray and kubeadm are the
 /// default, which has no words of its own.
 const FAMILIES: [(&[&str], &[&str]); 5] = [
@@ -51,7 +54,10 @@ fn imports_of_the_playbook_engine_never_go_upward() {
         let module = module_of(root, &file);
         let may = allowed.get(module.as_str()).copied().unwrap_or_default();
         for (line, import) in imports(&file) {
-            if import != module && import != "testing" && !may.contains(&import.as_str()) {
+            if import != module
+                && !SHARED.contains(&import.as_str())
+                && !may.contains(&import.as_str())
+            {
                 wrong.push(format!("{}:{line}: `{module}` uses `{import}`", file.display()));
             }
         }

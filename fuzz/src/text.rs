@@ -3,10 +3,10 @@
 use rrecover_base::text;
 
 pub fn run(data: &[u8]) {
-    match text::decode_with_form(data.to_vec()) {
+    match text::decode_with_form(data) {
         Ok((read, form)) => {
             assert_eq!(form.encode(&read), data, "another file than was read");
-            assert_eq!(text::decode(data.to_vec()).as_ref(), Ok(&read));
+            assert_eq!(text::decode(data).as_ref(), Ok(&read));
             assert!(read.contains('\n') || !read.contains('\r'), "a line that does not end");
             if let Some((column, hidden)) = text::invisible(&read) {
                 assert_eq!(read.chars().nth(column - 1), Some(hidden));

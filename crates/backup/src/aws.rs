@@ -2,6 +2,7 @@
 
 use super::Access;
 use object_store::Certificate;
+use rrecover_base::{ini, text};
 
 /// The keys of a profile that are used, and the variable that each stands for.
 const KEYS: [(&str, &str); 6] = [
@@ -26,7 +27,7 @@ pub(super) fn with_profile(access: &Access) -> Access {
     let files = files.map(|(name, usual)| {
         variable(access, name).map_or_else(|| format!("{home}/.aws/{usual}"), str::to_owned)
     });
-    let texts = files.iter().filter_map(|file| std::fs::read_to_string(file).ok());
+    let texts = files.iter().filter_map(|file| text::read(file.as_ref()).ok());
     let mut settings: Vec<_> = texts.flat_map(|text| settings_of(&text, profile)).collect();
     if variable(access, "AWS_ACCESS_KEY_ID").is_some() {
         settings.retain(|(name, _)| KEYS[..3].iter().all(|(_, secret)| name != secret));
@@ -45,16 +46,17 @@ pub(super) fn with_profile(access: &Access) -> Access {
 
 /// What a profile sets in one file, as variables.
 fn settings_of(text: &str, profile: &str) -> Vec<(String, String)> {
-    let (mut settings, mut inside) = (Vec::new(), false);
-    for line in text.trim_start_matches('\u{feff}').lines().map(str::trim) {
-        if let Some((section, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            inside = section.trim().trim_start_matches("profile ").trim() == profile;
-        } else if let Some((key, value)) = line.split_once('=').filter(|_| inside) {
-            let known = KEYS.iter().find(|(known, _)| known.eq_ignore_ascii_case(key.trim()));
-            settings.extend(known.map(|(_, name)| ((*name).to_owned(), value.trim().to_owned())));
+    let is_profile = |name: &str| name.trim().trim_start_matches("profile ").trim() == profile;
+    let sections = ini::parse("", text).0.into_iter().filter(|it| is_profile(&it.name));
+    let settings = sections.flat_map(|it| it.entries).flat_map(|entry| match &*entry.key {
+        // Providers of S3 tell their users to nest the endpoint below this key.
+        "s3" => settings_of(&format!("[{profile}]{}", entry.value), profile),
+        key => {
+            let known = KEYS.iter().filter(|(known, _)| *known == key);
+            known.map(|(_, name)| ((*name).to_owned(), entry.value.clone())).collect()
         }
-    }
-    settings
+    });
+    settings.collect()
 }
 
 /// The CAs that are trusted besides those of the system.
@@ -81,8 +83,7 @@ mod tests {
     fn a_profile_fills_in_what_the_environment_lacks() {
         let home = tempfile::tempdir().unwrap();
         std::fs::create_dir(home.path().join(".aws")).unwrap();
-        let config =
-            "[default]\nregion=a\n[profile ops]\r\nregion = b\r\n[profile sso]\nsso_session=x\n";
+        let config = "[default]\nregion=a\n[profile ops]\r\nregion = b\r\ns3 =\r\n  endpoint_url = https://s3\r\n[profile sso]\nsso_session=x\n";
         std::fs::write(home.path().join(".aws/config"), config).unwrap();
         let credentials = "\u{feff}[ops]\naws_access_key_id = key\naws_session_token = token";
         std::fs::write(home.path().join(".aws/credentials"), credentials).unwrap();
@@ -95,6 +96,7 @@ mod tests {
         let ops = access(&[("AWS_PROFILE", "ops")]);
         assert_eq!(variable(&ops, "AWS_DEFAULT_REGION"), Some("b"));
         assert_eq!(variable(&ops, "AWS_ACCESS_KEY_ID"), Some("key"));
+        assert_eq!(variable(&ops, "AWS_ENDPOINT_URL"), Some("https://s3"));
         let own = access(&[("AWS_PROFILE", "ops"), ("AWS_ACCESS_KEY_ID", "own")]);
         assert_eq!(variable(&own, "AWS_SESSION_TOKEN"), None);
         assert_eq!(variable(&access(&[("AWS_PROFILE", "sso")]), "AWS_ACCESS_KEY_ID"), None);

@@ -34,7 +34,7 @@ impl KeyFile {
         let read =
             std::fs::File::open(path).and_then(|file| file.take(LARGEST).read_to_end(&mut bytes));
         read.map_err(|error| wrong(error.to_string()))?;
-        let text = rrecover_base::text::decode(bytes).map_err(|error| wrong(error.to_string()))?;
+        let text = rrecover_base::text::decode(&bytes).map_err(|error| wrong(error.to_string()))?;
         let lines: Vec<String> = text.lines().map(as_written).collect();
         Ok(Self::new(path, Secret::new(lines.join("\n") + "\n")))
     }

@@ -58,7 +58,7 @@ impl Settings {
             |reason: String| BackupError::Store { place: path.display().to_string(), reason };
         let bytes = if path.exists() { std::fs::read(&path) } else { Ok(Vec::new()) };
         let text =
-            rrecover_base::text::decode(bytes.map_err(|error| unreadable(error.to_string()))?);
+            rrecover_base::text::decode(&bytes.map_err(|error| unreadable(error.to_string()))?);
         let file = EnvFile::parse(&text.map_err(|error| unreadable(error.to_string()))?);
         let names = [STORE, CLUSTER, RECIPIENTS, SIGNERS, SIGN_WITH, WARNINGS].into_iter();
         let settings = Self { path, file, default_name, ..Self::default() };

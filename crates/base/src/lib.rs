@@ -2,9 +2,11 @@
 
 pub mod error;
 pub mod etcd_data;
+pub mod ini;
 pub mod redact;
 pub mod text;
 pub mod units;
+pub mod url;
 pub mod yaml;
 
 use std::path::PathBuf;

@@ -4,25 +4,17 @@
 //! carriage return. These differences are invisible on screen, so they must not affect the result.
 
 use crate::error::{Location, Problem};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 const MARK: char = '\u{feff}';
 
 /// How a text is stored, so that a changed one is written as it was found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Form {
-    encoding: Encoding,
-    /// Whether it begins with a byte-order mark.
-    mark: bool,
+    /// The encoding that its byte-order mark names; `None` for UTF-8 without a mark.
+    marked: Option<&'static Encoding>,
     /// Whether lines end with a carriage return alone.
     carriage_returns: bool,
-}
-
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum Encoding {
-    #[default]
-    Utf8,
-    Utf16Little,
-    Utf16Big,
 }
 
 /// Bytes that are no text. Line and column count from 1.
@@ -36,7 +28,6 @@ pub struct Undecodable {
 
 impl Undecodable {
     fn after(text: &str, encoding: &'static str) -> Self {
-        let text = text.strip_prefix(MARK).unwrap_or(text);
         let end = if text.contains('\n') { '\n' } else { '\r' };
         let line = text.matches(end).count() + 1;
         let column = text.rsplit(end).next().map_or(0, |last| last.chars().count()) + 1;
@@ -58,76 +49,41 @@ impl From<Undecodable> for std::io::Error {
 }
 
 /// The text in `bytes` without its byte-order mark and with `\n` at least at the end of each line.
-pub fn decode(bytes: Vec<u8>) -> Result<String, Undecodable> {
+pub fn decode(bytes: &[u8]) -> Result<String, Undecodable> {
     decode_with_form(bytes).map(|(text, _)| text)
 }
 
 /// The same, and how it was stored.
-pub fn decode_with_form(bytes: Vec<u8>) -> Result<(String, Form), Undecodable> {
-    let encoding = Encoding::of(&bytes);
-    let mut text = match encoding {
-        Encoding::Utf8 => String::from_utf8(bytes).map_err(|error| {
-            let before = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-            Undecodable::after(&String::from_utf8_lossy(before), "UTF-8")
-        })?,
-        Encoding::Utf16Little => utf16(&bytes, u16::from_le_bytes)?,
-        Encoding::Utf16Big => utf16(&bytes, u16::from_be_bytes)?,
-    };
-    let mark = text.starts_with(MARK);
-    if mark {
-        text.drain(..MARK.len_utf8());
+pub fn decode_with_form(bytes: &[u8]) -> Result<(String, Form), Undecodable> {
+    let (text, encoding, is_malformed) = UTF_8.decode(bytes);
+    if is_malformed {
+        let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+        return Err(Undecodable::after(before, encoding.name()));
     }
     let carriage_returns = text.contains('\r') && !text.contains('\n');
-    if carriage_returns {
-        text = text.replace('\r', "\n");
-    }
-    Ok((text, Form { encoding, mark, carriage_returns }))
+    let text = if carriage_returns { text.replace('\r', "\n") } else { text.into_owned() };
+    Ok((text, Form { marked: Encoding::for_bom(bytes).map(|_| encoding), carriage_returns }))
 }
 
 /// The text of a file.
 pub fn read(path: &std::path::Path) -> std::io::Result<String> {
-    Ok(decode(std::fs::read(path)?)?)
+    Ok(decode(&std::fs::read(path)?)?)
 }
 
 impl Form {
     /// The bytes of `text` in this form.
     pub fn encode(self, text: &str) -> Vec<u8> {
-        let mark = if self.mark { String::from(MARK) } else { String::new() };
-        let mut text = mark + text;
+        let mut text: String = self.marked.map(|_| MARK).into_iter().chain(text.chars()).collect();
         if self.carriage_returns {
             text = text.replace('\n', "\r");
         }
-        match self.encoding {
-            Encoding::Utf8 => text.into_bytes(),
-            Encoding::Utf16Little => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Encoding::Utf16Big => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+        // The library does not write UTF-16.
+        match self.marked {
+            Some(it) if it == UTF_16LE => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
+            Some(it) if it == UTF_16BE => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
+            _ => text.into_bytes(),
         }
     }
-}
-
-impl Encoding {
-    /// By the mark; without one, text in UTF-16 begins with a letter and a zero byte.
-    fn of(bytes: &[u8]) -> Self {
-        match bytes {
-            [0xff, 0xfe, ..] => Self::Utf16Little,
-            [0xfe, 0xff, ..] => Self::Utf16Big,
-            [letter, 0, ..] if *letter != 0 => Self::Utf16Little,
-            [0, letter, ..] if *letter != 0 => Self::Utf16Big,
-            _ => Self::Utf8,
-        }
-    }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, Undecodable> {
-    let (pairs, rest) = bytes.as_chunks::<2>();
-    let mut text = String::with_capacity(pairs.len());
-    for character in char::decode_utf16(pairs.iter().map(|pair| unit(*pair))) {
-        match character {
-            Ok(character) => text.push(character),
-            Err(_) => return Err(Undecodable::after(&text, "UTF-16")),
-        }
-    }
-    if rest.is_empty() { Ok(text) } else { Err(Undecodable::after(&text, "UTF-16")) }
 }
 
 /// The first character that shows as nothing, or as a space that is none, with its column from 1.
@@ -161,8 +117,6 @@ mod tests {
             ("marked", marked.clone().into()),
             ("UTF-16 as Notepad writes it", utf16(&marked, u16::to_le_bytes)),
             ("UTF-16, big end first", utf16(&marked, u16::to_be_bytes)),
-            ("UTF-16 without a mark", utf16(TEXT, u16::to_le_bytes)),
-            ("UTF-16, big end first, without a mark", utf16(TEXT, u16::to_be_bytes)),
             ("carriage returns", TEXT.replace('\n', "\r").into()),
             ("marked, with carriage returns", marked.replace('\n', "\r").into()),
         ]
@@ -171,7 +125,7 @@ mod tests {
     #[test]
     fn every_form_is_the_same_text_and_is_written_as_it_was_found() {
         for (name, bytes) in forms() {
-            let (text, form) = decode_with_form(bytes.clone()).unwrap();
+            let (text, form) = decode_with_form(&bytes).unwrap();
             assert_eq!(text, TEXT, "{name}");
             assert_eq!(form.encode(&text), bytes, "{name}");
         }
@@ -179,7 +133,7 @@ mod tests {
 
     #[test]
     fn windows_line_ends_stay() {
-        assert_eq!(decode(b"a\r\nb\r\n".to_vec()).unwrap(), "a\r\nb\r\n");
+        assert_eq!(decode(b"a\r\nb\r\n").unwrap(), "a\r\nb\r\n");
     }
 
     #[test]
@@ -191,7 +145,7 @@ mod tests {
             (b"\xff\xfea\0\n\0\0\xd8".to_vec(), 2, 1),
             (b"\xff\xfea\0\n".to_vec(), 1, 2),
         ] {
-            let at = decode(bytes).unwrap_err().problem("hosts").location.unwrap();
+            let at = decode(&bytes).unwrap_err().problem("hosts").location.unwrap();
             assert_eq!((at.line, at.column), (line, column), "{at}");
         }
     }

@@ -1,5 +1,6 @@
 //! Compares and parses etcd URLs.
 
+use rrecover_base::url::Url;
 use std::net::IpAddr;
 
 /// Whether two URLs have the same scheme, host and port, ignoring IP address notation, case and a trailing slash.
@@ -25,8 +26,8 @@ pub fn same_urls(some: &[String], others: &[String]) -> bool {
 
 /// Returns the normalized host of a URL, without IPv6 brackets; `None` if the URL is empty.
 pub fn host(url: &str) -> Option<String> {
-    let (_, host, _) = parts(url);
-    (!host.is_empty()).then_some(host)
+    let host = host_of(url.trim()).to_lowercase();
+    (!host.is_empty()).then(|| host.parse::<IpAddr>().map_or(host, |ip| ip.to_string()))
 }
 
 /// Puts an IPv6 address in brackets, as in a URL.
@@ -39,32 +40,14 @@ pub fn bracketed(address: &str) -> String {
 }
 
 fn normal(url: &str) -> String {
-    let (scheme, host, port) = parts(url);
-    format!("{scheme}://{host}#{port}")
-}
-
-/// Splits a URL into its normalized scheme, host and port.
-fn parts(url: &str) -> (String, String, String) {
-    let lower = url.trim().trim_end_matches('/').to_lowercase();
-    let (scheme, rest) = lower.split_once("://").unwrap_or(("", &lower));
-    let (host, port) = match rest.rsplit_once(':') {
-        Some((host, port)) if !port.contains(']') => (host, port),
-        _ => (rest, ""),
-    };
-    let bare = host.trim_start_matches('[').trim_end_matches(']');
-    let host = bare.parse::<IpAddr>().map_or_else(|_| bare.to_owned(), |ip| ip.to_string());
-    (scheme.to_owned(), host, port.to_owned())
+    let Url { scheme, port, rest, .. } = Url::split(url.trim());
+    format!("{scheme}://{}#{port}{}", host(url).unwrap_or_default(), rest.trim_end_matches('/'))
+        .to_lowercase()
 }
 
 /// Returns the host part of a URL or of `host:port`, without IPv6 brackets.
 pub fn host_of(url: &str) -> &str {
-    let rest = url.trim_matches('"').split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split('/').next().unwrap_or(rest);
-    match authority.strip_prefix('[').and_then(|inner| inner.split_once(']')) {
-        Some((address, _)) => address,
-        None if authority.parse::<std::net::Ipv6Addr>().is_ok() => authority,
-        None => authority.rsplit_once(':').map_or(authority, |(host, _)| host),
-    }
+    Url::split(url.trim_matches('"')).bare_host()
 }
 
 /// Whether a URL has a loopback address.

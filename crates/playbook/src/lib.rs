@@ -18,6 +18,7 @@ pub mod exec;
 pub mod inventory;
 pub mod journal;
 pub mod modules;
+mod percent;
 pub mod plan;
 pub mod playbook;
 pub mod program;
@@ -27,3 +28,5 @@ pub mod template;
 #[path = "../../testing/src/local.rs"]
 mod testing;
 pub mod vault;
+mod wildcard;
+mod words;

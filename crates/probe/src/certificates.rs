@@ -5,9 +5,11 @@ use base64::Engine as _;
 use indexmap::IndexMap;
 use rrecover_model::kube::adapt::is_authority;
 use rrecover_model::kube::status::Certificate;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
 use x509_cert::Certificate as X509;
-use x509_cert::der::DecodePem as _;
+use x509_cert::der::Decode as _;
 use x509_cert::name::Name;
 
 /// Defines the shell function `certificates`. The script's header lists the variables that it needs.
@@ -62,8 +64,7 @@ pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) 
 
 pub fn certificate(path: &str, pem: &str) -> Option<Certificate> {
     // Parses only the first certificate. In a bundle, the CA certificate may follow it.
-    let end = pem.find("-----END CERTIFICATE-----")? + "-----END CERTIFICATE-----".len();
-    let one = X509::from_pem(pem.get(..end)?).ok()?;
+    let one = X509::from_der(&CertificateDer::from_pem_slice(pem.as_bytes()).ok()?).ok()?;
     let body = one.tbs_certificate();
     let seconds = |time: &x509_cert::time::Time| {
         i64::try_from(time.to_unix_duration().as_secs()).unwrap_or(i64::MAX)

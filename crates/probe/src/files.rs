@@ -6,6 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use indexmap::IndexMap;
 use rrecover_model::kube::last_ran::{Container, File, Identity, digest};
+use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use serde_json::Value;
 use std::net::IpAddr;
 use x509_cert::der::Decode as _;
@@ -48,26 +49,22 @@ pub fn describe(sha256: String, text: &str) -> File {
         text: [format!("{text}\n"), text.to_owned()]
             .into_iter()
             .find(|it| is_public && digest(it) == sha256),
-        identities: embedded
-            .as_deref()
-            .unwrap_or(text)
-            .split("-----BEGIN ")
-            .filter_map(identity)
-            .collect(),
+        identities: <(SectionKind, Vec<u8>)>::pem_slice_iter(
+            embedded.as_deref().unwrap_or(text).as_bytes(),
+        )
+        .flatten()
+        .filter_map(identity)
+        .collect(),
         digest: sha256,
         server,
         ..File::default()
     }
 }
 
-/// Parses a PEM block, from its label on.
-fn identity(block: &str) -> Option<Identity> {
-    let (label, rest) = block.split_once("-----")?;
-    let der = STANDARD
-        .decode(rest.split_once("-----END")?.0.split_whitespace().collect::<String>())
-        .ok()?;
+/// Parses a PEM block that has a public key or a certificate.
+fn identity((kind, der): (SectionKind, Vec<u8>)) -> Option<Identity> {
     let fingerprint = |bytes: &[u8]| format!("{:.32}", digest(bytes));
-    if label.ends_with("PUBLIC KEY") {
+    if kind == SectionKind::PublicKey {
         return Some(Identity { key: fingerprint(&der), ..Identity::default() });
     }
     let certificate = x509_cert::Certificate::from_der(&der).ok()?;

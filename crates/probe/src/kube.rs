@@ -11,6 +11,7 @@ use super::{ProbeLimits, REQUEST, components, kube_layout, objects, script};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::quote;
+use rrecover_base::url::Url;
 use rrecover_model::distribution::{Distribution, shell};
 use rrecover_model::kube::paths::KubePaths;
 use rrecover_model::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog, Upstreams};
@@ -165,10 +166,8 @@ async fn unreachable(
 
 /// Returns the `host:port` of an HTTPS URL.
 fn address(url: &str) -> String {
-    let authority = url.trim_matches(['"', '\'']).trim_start_matches("https://");
-    let authority = authority.split('/').next().unwrap_or_default();
-    let has_port = authority.rsplit_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    if has_port { authority.to_owned() } else { format!("{authority}:443") }
+    let Url { host, port, .. } = Url::split(url.trim_matches(['"', '\'']));
+    format!("{host}:{}", if port.is_empty() { "443" } else { port })
 }
 
 /// Tests a TCP connection from this host to each address. The result is empty if sshd forbids forwarding.

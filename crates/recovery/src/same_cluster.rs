@@ -105,7 +105,7 @@ fn authorities(archive: &Path) -> Option<Vec<String>> {
         let path =
             Some(entry.path().ok()?.display().to_string()).filter(|path| is_authority(path))?;
         let text = std::io::read_to_string(entry).ok()?;
-        certificate(&path, &text[text.find("-----BEGIN CERTIFICATE")?..])?.authority
+        certificate(&path, &text)?.authority
     };
     Some(archive.entries_with_seek().ok()?.flatten().filter_map(authority).collect())
 }

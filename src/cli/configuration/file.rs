@@ -1,17 +1,9 @@
 //! Finds `ansible.cfg`, and parses it as Python's `configparser` does.
 
-use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::error::Problems;
+use rrecover_base::ini::{self, Section};
 use rustix::fs::Mode;
 use std::path::{Path, PathBuf};
-
-/// One `key = value`, and where it stands.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct Entry {
-    pub(super) section: String,
-    pub(super) key: String,
-    pub(super) value: String,
-    pub(super) location: Location,
-}
 
 /// The `ansible.cfg` in effect, and the one that is ignored because its directory is world-writable.
 #[derive(Debug, Default, PartialEq)]
@@ -42,60 +34,15 @@ pub(super) fn find(environment: &dyn Fn(&str) -> Option<String>, directory: &Pat
     Found { file, left_out: skipped.then_some(here) }
 }
 
-/// The entries of a file, in order, and its mistakes. Keys are in lower case; lines that are indented deeper go on
-/// with the value above.
-pub(super) fn parse(file: &str, text: &str) -> (Vec<Entry>, Problems) {
-    let mut entries: Vec<Entry> = Vec::new();
-    let mut section = None;
-    let mut indent = None;
-    let mut problems = Problems::default();
-    for (line, number) in text.lines().zip(1..) {
-        let depth = line.len() - line.trim_start().len();
-        let body = without_comment(line);
-        if body.is_empty() {
-            continue;
-        }
-        let at = Location::new(file, number, depth + 1);
-        if let (Some(above), Some(entry)) = (indent, entries.last_mut())
-            && depth > above
-        {
-            entry.value.push('\n');
-            entry.value.push_str(body);
-            continue;
-        }
-        indent = None;
-        if let Some(name) = body.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            section = Some(name.0.to_owned());
-            continue;
-        }
-        match (&section, body.split_once(['=', ':'])) {
-            (Some(section), Some((key, value))) if !key.trim().is_empty() => {
-                indent = Some(depth);
-                entries.push(Entry {
-                    section: section.clone(),
-                    key: key.trim().to_lowercase(),
-                    value: value.trim().to_owned(),
-                    location: at,
-                });
-            }
-            _ => problems.push(
-                Problem::at(at, format!("`{body}` is not a setting"))
-                    .hint("write `key = value` below a `[section]` header"),
-            ),
-        }
-    }
-    (entries, problems)
+/// The sections of a file, and its mistakes.
+pub(super) fn parse(file: &str, text: &str) -> (Vec<Section>, Problems) {
+    ini::parse(file, &text.lines().map(without_comment).collect::<Vec<_>>().join("\n"))
 }
 
-/// Strips a comment: a line that starts with `#` or `;`, or the text from a `;` that follows whitespace.
+/// Strips the text from a `;` that follows a value and whitespace.
 fn without_comment(line: &str) -> &str {
-    let body = line.trim();
-    if body.starts_with(['#', ';']) {
-        return "";
-    }
-    let comment =
-        body.match_indices(';').find(|(at, _)| body[..*at].ends_with(char::is_whitespace));
-    comment.map_or(body, |(at, _)| body[..at].trim_end())
+    let mut starts = line.match_indices(';').map(|(at, _)| &line[..at]);
+    starts.find(|it| it.ends_with(char::is_whitespace) && !it.trim().is_empty()).unwrap_or(line)
 }
 
 #[cfg(test)]
@@ -104,8 +51,9 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     fn values(text: &str) -> Vec<String> {
-        let (entries, _) = parse("ansible.cfg", text);
-        entries.iter().map(|e| format!("{}.{}={}", e.section, e.key, e.value)).collect()
+        let (sections, _) = parse("ansible.cfg", text);
+        let entries = sections.iter().flat_map(|s| s.entries.iter().map(|e| (&s.name, e)));
+        entries.map(|(section, e)| format!("{section}.{}={}", e.key, e.value)).collect()
     }
 
     #[test]

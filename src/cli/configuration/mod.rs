@@ -10,8 +10,8 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use file::Entry;
 use rrecover_base::error::{Location, Problem, Problems};
+use rrecover_base::ini::Section;
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 use table::{Meaning, SETTINGS, Setting};
@@ -90,11 +90,11 @@ impl Configuration {
             directory: directory.to_owned(),
             ..Self::default()
         };
-        let (entries, mut problems) =
+        let (sections, mut problems) =
             found.file.as_ref().map_or_default(|path| read(path, directory));
         let base = found.file.as_deref().and_then(Path::parent).unwrap_or(directory);
         for setting in SETTINGS {
-            let Some(set) = value_of(setting, &entries, base, environment, directory) else {
+            let Some(set) = value_of(setting, &sections, base, environment, directory) else {
                 continue;
             };
             match &setting.meaning {
@@ -194,7 +194,7 @@ impl Configuration {
 /// The value of a setting that counts; the environment wins.
 fn value_of(
     setting: &Setting,
-    entries: &[Entry],
+    sections: &[Section],
     base: &Path,
     environment: &dyn Fn(&str) -> Option<String>,
     directory: &Path,
@@ -205,7 +205,8 @@ fn value_of(
     });
     let from_file = || {
         setting.keys.iter().rev().find_map(|(section, key)| {
-            let entry = entries.iter().rev().find(|e| e.section == *section && e.key == *key)?;
+            let named = sections.iter().filter(|it| it.name == *section);
+            let entry = named.flat_map(|it| &it.entries).rfind(|it| it.key == *key)?;
             let origin = Origin::File(entry.location.clone());
             Some(Set { value: entry.value.clone(), origin, base: base.to_owned() })
         })
@@ -220,8 +221,8 @@ fn named(setting: &Setting, set: &Set) -> String {
     }
 }
 
-/// The entries of a file, and its mistakes.
-fn read(path: &Path, directory: &Path) -> (Vec<Entry>, Problems) {
+/// The sections of a file, and its mistakes.
+fn read(path: &Path, directory: &Path) -> (Vec<Section>, Problems) {
     let shown = path.strip_prefix(directory).unwrap_or(path).display().to_string();
     match rrecover_base::text::read(path) {
         Ok(text) => file::parse(&shown, &text),

@@ -1,6 +1,7 @@
 //! Sends writes to the live cluster's API server, each with its own result.
 
 use super::{Api, Kind, Living, Object, ROOM, ReadError};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Input, Sink};
 use serde_json::Value;
@@ -32,14 +33,9 @@ impl Object {
 
     /// Its path in the API. The names of roles may have any character.
     pub(super) fn path(&self, kinds: &[Kind]) -> String {
-        let escaped = |byte: u8| {
-            if byte.is_ascii_alphanumeric() || b"-._:".contains(&byte) {
-                char::from(byte).to_string()
-            } else {
-                format!("%{byte:02X}")
-            }
-        };
-        format!("{}/{}", self.collection(kinds), self.name.bytes().map(escaped).collect::<String>())
+        const ESCAPED: &AsciiSet =
+            &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b':');
+        format!("{}/{}", self.collection(kinds), utf8_percent_encode(&self.name, ESCAPED))
     }
 }
 

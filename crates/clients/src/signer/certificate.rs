@@ -1,18 +1,17 @@
 //! Parses a certificate with `x509-cert`, and extracts the fields needed to reissue it.
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
 use std::net::IpAddr;
 use x509_cert::TbsCertificate;
 use x509_cert::der::asn1::{Ia5String, OctetString};
 use x509_cert::der::oid::AssociatedOid as _;
+use x509_cert::der::pem::{LineEnding, encode_string};
 use x509_cert::der::{Decode as _, Encode as _};
 use x509_cert::ext::Extension;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{AuthorityKeyIdentifier, SubjectAltName};
 
-const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
-const END: &str = "-----END CERTIFICATE-----";
 const SECONDS_A_DAY: u64 = 86_400;
 
 /// The first certificate of a file.
@@ -30,15 +29,19 @@ pub struct Certificate {
 impl Certificate {
     /// Reads PEM, and ignores other text. `None` if there is no certificate, or the first one is malformed.
     pub fn read(file: &str) -> Option<Self> {
-        let mut blocks = file.split(BEGIN).skip(1).filter_map(|rest| Some(rest.split_once(END)?.0));
-        let pem = |block: &str| format!("{BEGIN}{block}{END}\n");
-        let first = blocks.next()?;
-        let der = STANDARD.decode(first.split_whitespace().collect::<String>()).ok()?;
+        let mut blocks = CertificateDer::pem_slice_iter(file.as_bytes());
+        let pem = |der: CertificateDer<'_>| encode_string("CERTIFICATE", LineEnding::LF, &der).ok();
+        let der = blocks.next()?.ok()?;
         let body = x509_cert::Certificate::from_der(&der).ok()?.tbs_certificate().clone();
         let mut extensions = body.extensions().cloned().unwrap_or_default();
         // The new one may be signed by another key.
         extensions.retain(|extension| extension.extn_id != AuthorityKeyIdentifier::OID);
-        Some(Self { pem: pem(first), body, chain: blocks.map(pem).collect(), extensions })
+        Some(Self {
+            pem: pem(der)?,
+            body,
+            chain: blocks.flatten().filter_map(pem).collect(),
+            extensions,
+        })
     }
 
     /// The start of its validity, in seconds since 1970.

@@ -8,6 +8,7 @@ use crate::status::HostStatus;
 use crate::url::{host_of, is_local};
 use crate::warning::Warning;
 use crate::words::listed;
+use rrecover_base::url::Url;
 
 /// What is at the address in a kubelet's kubeconfig.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,7 +44,7 @@ pub(crate) struct Client<'a> {
 
 /// Returns `host:port` of a kubeconfig's URL.
 pub(crate) fn server_of(url: &str) -> &str {
-    url.trim_matches(['"', '\'']).trim_start_matches("https://").trim_end_matches('/')
+    Url::split(url.trim_matches(['"', '\''])).address
 }
 
 impl<'a> KubeView<'a> {

@@ -39,8 +39,8 @@ pub struct UnitFacts {
 pub struct File {
     /// The file's content; empty for a binary.
     pub text: String,
-    /// Whether the file is not UTF-8. Each character of `text` then holds one byte, so writing it back is lossless.
-    is_latin1: bool,
+    /// The content as it was read.
+    original: Vec<u8>,
     /// The file's octal mode, owner and group; `None` if the file does not exist yet.
     pub permissions: Option<[String; 3]>,
 }
@@ -54,19 +54,17 @@ impl std::fmt::Debug for File {
 impl File {
     /// Creates a file from content in any ASCII-compatible encoding.
     pub fn new(bytes: Vec<u8>, permissions: Option<[String; 3]>) -> Self {
-        let (text, is_latin1) = match String::from_utf8(bytes) {
-            Ok(text) => (text, false),
-            Err(error) => (error.as_bytes().iter().copied().map(char::from).collect(), true),
-        };
-        Self { text, is_latin1, permissions }
+        Self { text: String::from_utf8_lossy(&bytes).into_owned(), original: bytes, permissions }
     }
 
-    /// Returns the content in its original encoding.
+    /// Returns the content to write. A line that was not edited keeps its bytes, also if they are not UTF-8.
     pub fn bytes(&self) -> Vec<u8> {
-        if self.is_latin1 {
-            return self.text.chars().map(|c| u8::try_from(c).unwrap_or(b'?')).collect();
-        }
-        self.text.clone().into_bytes()
+        let original = self.original.split(|byte| *byte == b'\n');
+        let original: std::collections::HashMap<_, _> =
+            original.map(|it| (String::from_utf8_lossy(it), it)).collect();
+        let lines =
+            self.text.split('\n').map(|it| original.get(it).copied().unwrap_or(it.as_bytes()));
+        lines.collect::<Vec<_>>().join(&b'\n')
     }
 }
 

@@ -202,7 +202,7 @@ impl Templates for TaskTemplates {
         let content = text::read(file).map_err(|error| unreadable(file, &error))?.into_bytes();
         let opened = self.open(file, content.clone())?;
         let sealed = opened != content;
-        let text = text::decode(opened).map_err(|error| unreadable(file, &error))?;
+        let text = text::decode(&opened).map_err(|error| unreadable(file, &error))?;
         let variables = playbook::variables(file, &text)
             .map_err(|problems| ModuleError::Failed(problems.to_string()))?;
         if sealed {

@@ -40,7 +40,7 @@ impl Files {
         if !self.read.iter().any(|read| read == path) {
             self.read.push(path.to_owned());
         }
-        let text = text::decode(bytes).map_err(|error| error.problem(&name));
+        let text = text::decode(&bytes).map_err(|error| error.problem(&name));
         let text = text.and_then(|text| self.opened(path, text));
         text.map_err(|problem| self.problems.push(problem)).ok()
     }
@@ -53,7 +53,7 @@ impl Files {
         self.sealed.push(path.to_owned());
         let name = path.display().to_string();
         let plain = self.vault.open(&text, &Location::new(name.as_str(), 1, 1))?;
-        text::decode(plain.into_bytes()).map_err(|error| error.problem(&name))
+        text::decode(plain.as_bytes()).map_err(|error| error.problem(&name))
     }
 
     /// Gives what `read` finds and its own mistakes, which are not noted here.

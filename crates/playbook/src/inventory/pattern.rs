@@ -5,6 +5,7 @@
 use super::address;
 use super::magic::LOCALHOST;
 use super::tree::Tree;
+use crate::wildcard::wildcard;
 use indexmap::IndexSet;
 use regex::Regex;
 use rrecover_base::error::{Problem, did_you_mean, near_matches};
@@ -114,13 +115,12 @@ impl Selector<'_> {
     /// looked for among the hosts.
     fn matches(&self, expression: &str) -> Result<Vec<String>, Problem> {
         let matcher = matcher(expression)?;
-        let groups: Vec<&String> =
-            self.tree.groups.keys().filter(|name| matcher.is_match(name)).collect();
+        let groups: Vec<&String> = self.tree.groups.keys().filter(|name| matcher(name)).collect();
         let mut found: Vec<String> =
             groups.iter().flat_map(|name| self.tree.hosts_of(name)).collect();
         let is_search = expression.starts_with('~') || expression.contains(['.', '?', '*', '[']);
         if groups.is_empty() || is_search {
-            found.extend(self.tree.hosts.keys().filter(|name| matcher.is_match(name)).cloned());
+            found.extend(self.tree.hosts.keys().filter(|name| matcher(name)).cloned());
         }
         if found.is_empty() && LOCALHOST.contains(&expression) {
             found.push(expression.to_owned());
@@ -143,60 +143,22 @@ fn perhaps(name: &str, tree: &Tree) -> Option<String> {
     did_you_mean(&near_matches(name, known))
 }
 
+/// Tests the name of a host or a group.
+type Matcher = Box<dyn Fn(&str) -> bool>;
+
 /// A glob of the whole name, or behind `~` a regular expression of its beginning.
-fn matcher(expression: &str) -> Result<Regex, Problem> {
-    let source = match expression.strip_prefix('~') {
-        Some(regex) => format!("^(?:{regex})"),
-        None => glob(expression),
+fn matcher(expression: &str) -> Result<Matcher, Problem> {
+    let Some(regex) = expression.strip_prefix('~') else {
+        let pattern = wildcard(expression);
+        return Ok(Box::new(move |name| pattern.matches(name)));
     };
-    Regex::new(&source).map_err(|error| {
+    let regex = Regex::new(&format!("^(?:{regex})")).map_err(|error| {
         let reason = error.to_string();
         let reason =
             reason.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
         Problem::new(format!("the host pattern `{expression}` is not valid: {reason}"))
-    })
-}
-
-/// Python's `fnmatch` as a regular expression.
-fn glob(pattern: &str) -> String {
-    let chars: Vec<char> = pattern.chars().collect();
-    let mut source = String::from("(?s)^");
-    let mut at = 0;
-    while let Some(c) = chars.get(at) {
-        at += 1;
-        match c {
-            '*' => source.push_str(".*"),
-            '?' => source.push('.'),
-            '[' => match class(&chars[at..]) {
-                Some((class, length)) => {
-                    source.push_str(&class);
-                    at += length;
-                }
-                None => source.push_str(r"\["),
-            },
-            c => source.push_str(&regex::escape(&c.to_string())),
-        }
-    }
-    source.push('$');
-    source
-}
-
-/// The character class behind a `[` and its length with the `]`; `None` when it is never closed.
-fn class(rest: &[char]) -> Option<(String, usize)> {
-    let negated = rest.first() == Some(&'!');
-    let begin = usize::from(negated);
-    // A `]` right at the front belongs to the class.
-    let end = begin + 1 + rest.get(begin + 1..)?.iter().position(|c| *c == ']')?;
-    let mut class = String::from(if negated { "[^" } else { "[" });
-    for (index, c) in rest[begin..end].iter().enumerate() {
-        let is_range = *c == '-' && index > 0 && begin + index + 1 < end;
-        if !is_range && !c.is_alphanumeric() {
-            class.push('\\');
-        }
-        class.push(*c);
-    }
-    class.push(']');
-    Some((class, end + 1))
+    })?;
+    Ok(Box::new(move |name| regex.is_match(name)))
 }
 
 /// `[0]`, `[-1]`, `[1:]` or `[0:2]` behind a pattern; both ends belong to it.

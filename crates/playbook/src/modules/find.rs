@@ -6,6 +6,7 @@ use super::mode::{Base, Mode};
 use super::pattern::Pattern;
 use super::stat::{self, digest_program};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
+use crate::wildcard::wildcard;
 use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_ssh::Input;
@@ -83,8 +84,8 @@ impl Module for Find {
 /// What is looked for.
 #[expect(clippy::struct_excessive_bools, reason = "each is an option of the module")]
 struct Criteria {
-    patterns: Vec<Pattern>,
-    excludes: Vec<Pattern>,
+    patterns: Vec<Name>,
+    excludes: Vec<Name>,
     contains: Option<Pattern>,
     whole_file: bool,
     kind: String,
@@ -103,16 +104,36 @@ struct Criteria {
     digest: Option<&'static str>,
 }
 
+/// A pattern for the name of a file.
+enum Name {
+    Wildcard(glob::Pattern),
+    Regex(Pattern),
+}
+
+impl Name {
+    fn matches(&self, name: &str) -> bool {
+        match self {
+            Self::Wildcard(pattern) => pattern.matches(name),
+            Self::Regex(pattern) => pattern.occurs(name),
+        }
+    }
+}
+
 impl Criteria {
     fn read(args: &Args) -> Result<Self, ModuleError> {
         let regex = args.boolean("use_regex", false)?;
         let text = |name, default: &str| -> Result<String, ModuleError> {
             Ok(args.text(name)?.unwrap_or_else(|| default.to_owned()))
         };
-        let names = |name: &'static str| -> Result<Vec<Pattern>, ModuleError> {
-            let words = args.words(name)?.into_iter();
-            let words = words.map(|word| if regex { word } else { glob(&word) + r"\Z" });
-            words.map(|word| Pattern::new(name, "", &format!(r"\A(?:{word})"))).collect()
+        let names = |name: &'static str| -> Result<Vec<Name>, ModuleError> {
+            let one = |word: String| {
+                if regex {
+                    Pattern::new(name, "", &format!(r"\A(?:{word})")).map(Name::Regex)
+                } else {
+                    Ok(Name::Wildcard(wildcard(&word)))
+                }
+            };
+            args.words(name)?.into_iter().map(one).collect()
         };
         let whole_file = args.boolean("read_whole_file", false)?;
         let contains = args.text("contains")?.map(|text| {
@@ -158,8 +179,8 @@ impl Criteria {
             "link" => entry.is_link(),
             _ => file,
         };
-        let named = self.patterns.is_empty() || self.patterns.iter().any(|one| one.occurs(name));
-        let excluded = self.excludes.iter().any(|one| one.occurs(name));
+        let named = self.patterns.is_empty() || self.patterns.iter().any(|one| one.matches(name));
+        let excluded = self.excludes.iter().any(|one| one.matches(name));
         let stamp = match self.stamp.as_str() {
             "atime" => entry.accessed,
             "ctime" => entry.changed,
@@ -208,39 +229,6 @@ fn measured(name: &str, text: &str, units: &[(char, i64)]) -> Result<i64, Module
     let number = number.parse::<i64>().ok();
     let size = number.and_then(|number| number.checked_mul(unit.map_or(1, |(_, size)| *size)));
     size.ok_or_else(|| wrong(name, format!("is not a number with a unit: `{text}`")))
-}
-
-/// Shell wildcards as a regular expression.
-pub(super) fn glob(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some(c) = rest.chars().next() {
-        let mut after = &rest[c.len_utf8()..];
-        match c {
-            '*' => out.push_str("(?s:.*)"),
-            '?' => out.push_str("(?s:.)"),
-            '[' => {
-                // A bracket that stands first is a member.
-                let skip = usize::from(after.starts_with('!'));
-                let skip = skip + usize::from(after[skip..].starts_with(']'));
-                match after[skip..].find(']').map(|end| end + skip) {
-                    Some(end) => {
-                        let members = after[..end].replace('\\', r"\\");
-                        match members.strip_prefix('!') {
-                            Some(members) => out.push_str(&format!("[^{members}]")),
-                            None => out.push_str(&format!("[{}]", members.replacen('^', r"\^", 1))),
-                        }
-                        after = &after[end + 1..];
-                    }
-                    None => out.push_str(r"\["),
-                }
-            }
-            c if c.is_alphanumeric() || c == '_' || !c.is_ascii() => out.push(c),
-            c => out.extend(['\\', c]),
-        }
-        rest = after;
-    }
-    out
 }
 
 /// What was found.

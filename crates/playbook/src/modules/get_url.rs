@@ -8,6 +8,7 @@ use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
 use async_trait::async_trait;
 use rrecover_base::quote;
+use rrecover_base::url::Url;
 use std::time::Instant;
 
 /// The module.
@@ -213,9 +214,8 @@ impl Job {
 
 /// The last part of an address's path.
 fn url_name(url: &str) -> String {
-    let path = url.split(['?', '#']).next().unwrap_or_default();
-    let path = path.split_once("://").map_or(path, |(_, rest)| rest);
-    let name = path.split_once('/').and_then(|(_, path)| path.rsplit('/').next());
+    let path = Url::split(url).rest.split(['?', '#']).next().unwrap_or_default();
+    let name = path.rsplit('/').next();
     name.filter(|name| !name.is_empty()).unwrap_or("index.html").to_owned()
 }
 

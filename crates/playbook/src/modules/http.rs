@@ -6,6 +6,7 @@
 use super::args::{whole_number, wrong};
 use super::{Args, Context, ModuleError, Parameter};
 use rrecover_base::quote;
+use rrecover_base::url::Url;
 use rrecover_ssh::{Input, Output};
 use serde_json::Value;
 
@@ -260,14 +261,10 @@ fn no_curl(context: &Context) -> ModuleError {
 
 /// An address without the password in it.
 pub(super) fn masked(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
-    let end = rest.find('/').unwrap_or(rest.len());
-    match rest[..end].rsplit_once('@') {
-        Some((user, host)) if user.contains(':') => {
-            let user = user.split(':').next().unwrap_or_default();
-            format!("{scheme}://{user}:********@{host}{}", &rest[end..])
-        }
-        _ => url.to_owned(),
+    let Url { scheme, login, address, rest, .. } = Url::split(url);
+    match login.split_once(':') {
+        Some((user, _)) => format!("{scheme}://{user}:********@{address}{rest}"),
+        None => url.to_owned(),
     }
 }
 

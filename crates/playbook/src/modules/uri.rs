@@ -7,6 +7,7 @@ use super::http::{HTTP, Request, Response, masked};
 use super::look::{Look, look};
 use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths, source};
+use crate::percent::form_encoded;
 use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_ssh::Input;
@@ -187,25 +188,10 @@ fn form(body: &Value) -> Result<String, ModuleError> {
                 Value::Null => "None".to_owned(),
                 other => other.to_string(),
             };
-            parts.push(format!("{}={}", escaped(&name), escaped(&text)));
+            parts.push(format!("{}={}", form_encoded(&name), form_encoded(&text)));
         }
     }
     Ok(parts.join("&"))
-}
-
-/// As a form's names and values are written.
-fn escaped(text: &str) -> String {
-    let mut out = String::new();
-    for byte in text.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'_' | b'.' | b'-' | b'~' => {
-                out.push(char::from(byte));
-            }
-            b' ' => out.push('+'),
-            byte => out.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    out
 }
 
 /// Whether `creates` or `removes` says that there is nothing to do.

@@ -2,6 +2,7 @@
 
 use crate::playbook::{Keywords, Task};
 use crate::template::{Scope, is_template};
+use crate::wildcard::wildcard;
 use rrecover_base::error::Problem;
 use serde_json::Value;
 
@@ -78,18 +79,7 @@ pub(super) fn shown_as_written(task: &Task, play: &Keywords) -> Vec<String> {
     shown(&written(task, play))
 }
 
-/// Whether `--start-at-task` means this task: its name, or a pattern with `*` and `?`.
+/// Whether `--start-at-task` means this task: its name, or a wildcard pattern.
 pub(super) fn starts_here(name: &str, wanted: &str) -> bool {
-    name == wanted || glob(wanted.as_bytes(), name.as_bytes())
-}
-
-fn glob(pattern: &[u8], text: &[u8]) -> bool {
-    match (pattern.split_first(), text.split_first()) {
-        (None, None) => true,
-        (Some((b'*', rest)), None) => glob(rest, text),
-        (Some((b'*', rest)), Some((_, after))) => glob(rest, text) || glob(pattern, after),
-        (Some((b'?', rest)), Some((_, after))) => glob(rest, after),
-        (Some((one, rest)), Some((other, after))) if one == other => glob(rest, after),
-        _ => false,
-    }
+    name == wanted || wildcard(wanted).matches(name)
 }

@@ -3,7 +3,8 @@
 use super::catalog::{ParameterShape, Signature};
 use super::fields::data;
 use super::keys::entries;
-use super::words::{key_value, unescape, unquote, words};
+use super::short_form::key_value;
+use crate::words::{unescape, unquote, words};
 use rrecover_base::error::{Location, Problem, Problems, did_you_mean, near_matches};
 use rrecover_base::yaml::{Node, NodeKind};
 use serde_json::{Map, Value};

@@ -7,7 +7,7 @@ use super::load::Loader;
 use super::model::{Block, Step, Task};
 use super::role::RoleFiles;
 use super::role_use::Use;
-use super::words::spelled_out;
+use super::short_form::spelled_out;
 use rrecover_base::error::Problem;
 use rrecover_base::yaml::{Node, NodeKind};
 use std::sync::Arc;

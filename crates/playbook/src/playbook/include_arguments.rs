@@ -5,7 +5,7 @@ use super::fields::{boolean, templated};
 use super::include::{RoleTarget, Target};
 use super::keys::{entries, unknown};
 use super::model::Templated;
-use super::words::spelled_out;
+use super::short_form::spelled_out;
 use rrecover_base::error::{Problem, Problems};
 use rrecover_base::yaml::{Node, NodeKind};
 

@@ -23,8 +23,8 @@ mod play_vars;
 mod role;
 mod role_path;
 mod role_use;
+mod short_form;
 mod task;
-mod words;
 
 pub use catalog::{Ansible, Catalog, LoadedWith, ParameterShape, Signature};
 pub use include::{Include, Included, RoleTarget, Target};

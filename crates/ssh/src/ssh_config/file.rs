@@ -117,7 +117,7 @@ impl Reader<'_> {
             lines.push(Line::Wrong(Problem::new(message).hint(hint)));
         }
         // OpenSSH takes bytes that are no text as they are.
-        let text = text::decode(bytes.clone());
+        let text = text::decode(&bytes);
         let text = text.unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
         lines.extend(self.text(&text, &name, depth));
         lines

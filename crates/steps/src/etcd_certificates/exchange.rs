@@ -25,7 +25,7 @@ impl Exchange {
         tokio::fs::write(&csr, request).await.map_err(failed)?;
         match tokio::fs::read(&crt).await {
             Ok(bytes) => {
-                let text = rrecover_base::text::decode(bytes)
+                let text = rrecover_base::text::decode(&bytes)
                     .ok()
                     .filter(|text| text.contains("-BEGIN CERTIFICATE-"));
                 let text = text.ok_or_else(|| {

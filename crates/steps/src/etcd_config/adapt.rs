@@ -3,6 +3,7 @@
 use crate::host_script::given;
 use crate::{Args, ModuleError};
 use indexmap::IndexMap;
+use rrecover_base::url::Url;
 use rrecover_model::layout::Configuration;
 use rrecover_model::url::bracketed;
 
@@ -134,13 +135,11 @@ fn rebound(urls: &str, address: &str) -> Result<String, String> {
 
 /// Splits a URL into scheme, host (an IPv6 address keeps its brackets) and the rest, such as `:2380`.
 pub(crate) fn split(url: &str) -> Result<(&str, &str, &str), String> {
-    let (scheme, rest) = url.split_once("://").ok_or_else(|| format!("`{url}` is not a URL"))?;
-    let end = match rest.strip_prefix('[') {
-        Some(inside) => inside.find(']').map(|at| at + 2),
-        None => Some(rest.find([':', '/']).unwrap_or(rest.len())),
-    };
-    let end = end.filter(|end| *end > 0).ok_or_else(|| format!("`{url}` has no host"))?;
-    Ok((scheme, &rest[..end], &rest[end..]))
+    let Url { scheme, address, host, rest, .. } = Url::split(url);
+    if scheme.is_empty() || host.is_empty() {
+        return Err(format!("`{url}` is not a URL with a host"));
+    }
+    Ok((scheme, host, &url[url.len() - rest.len() - address.len() + host.len()..]))
 }
 
 /// Returns whether this etcd or etcdctl variable holds the path of the host's own certificate or key.

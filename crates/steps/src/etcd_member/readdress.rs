@@ -2,6 +2,7 @@
 
 use super::{Change, missing};
 use crate::{ModuleError, Outcome};
+use rrecover_base::url::Url;
 use rrecover_clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
 use rrecover_model::status::Member;
 use std::time::Duration;
@@ -83,16 +84,14 @@ impl Change<'_> {
     /// Refuses if nothing listens at `url`, because the change would partition the member. If sshd forbids port
     /// forwarding, the check is skipped and the later health wait detects the problem.
     async fn listens(&self, url: &str) -> Result<(), ModuleError> {
-        let place = url.split_once("://").map_or(url, |(_, rest)| rest).trim_end_matches('/');
-        let place =
-            place.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
-        let Some((host, port)) = place else {
+        let parts = Url::split(url);
+        let Ok(port) = parts.port.parse() else {
             return Err(ModuleError::Argument {
                 name: "peer_url".to_owned(),
                 reason: format!("must be https://HOST:PORT, not `{url}`"),
             });
         };
-        let opened = self.context.connection.open_tcp(host.trim_matches(['[', ']']), port);
+        let opened = self.context.connection.open_tcp(parts.bare_host(), port);
         let reason = match tokio::time::timeout(CONNECT, opened).await {
             Ok(Ok(_) | Err(rrecover_ssh::TransportError::ForwardingRefused { .. })) => {
                 return Ok(());

@@ -2,9 +2,12 @@
 
 use crate::ModuleError;
 use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
+use rustls_pki_types::CertificateDer;
+use rustls_pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
 use x509_cert::der::asn1::{ObjectIdentifier, PrintableStringRef, Utf8StringRef};
-use x509_cert::der::{DecodePem as _, Tag, Tagged as _};
+use x509_cert::der::{Tag, Tagged as _};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
@@ -36,16 +39,16 @@ pub(super) struct Claim<'a> {
 impl Identity {
     pub(super) fn read(text: &str) -> Self {
         let says = |word: &str| text.lines().any(|line| line.strip_prefix("is ") == Some(word));
-        let begin = "-----BEGIN CERTIFICATE-----";
-        let certificates = text.split(begin).skip(1);
-        let pem = |rest: &str| common_name(&format!("{begin}{rest}"));
+        let certificates = CertificateDer::pem_slice_iter(text.as_bytes());
         Self {
             root: says("root"),
             conf: says("conf"),
             etcd: says("etcd"),
             files: says("files"),
             kubernetes: says("kubernetes"),
-            names: certificates.map(pem).collect(),
+            names: certificates
+                .map(|der| common_name(&der.map_err(|error| error.to_string())?))
+                .collect(),
         }
     }
 
@@ -109,11 +112,8 @@ impl Identity {
     }
 }
 
-fn common_name(pem: &str) -> Result<String, String> {
-    let end =
-        pem.find("-----END CERTIFICATE-----").map(|at| at + "-----END CERTIFICATE-----".len());
-    let pem = end.and_then(|end| pem.get(..end)).ok_or("the PEM block is truncated")?;
-    let certificate = Certificate::from_pem(pem).map_err(|error| error.to_string())?;
+fn common_name(der: &[u8]) -> Result<String, String> {
+    let certificate = Certificate::from_der(der).map_err(|error| error.to_string())?;
     let subject = certificate.tbs_certificate().subject();
     let mut names = subject.iter().filter(|part| part.oid == COMMON_NAME);
     match (names.next(), names.next()) {

@@ -10,6 +10,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use rrecover_base::quote;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
+use rustls_pki_types::SubjectPublicKeyInfoDer;
+use rustls_pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
 
 pub(super) struct KubeTrust;
@@ -86,13 +88,15 @@ fn with_ca(kubeconfig: &str, ca: &str) -> Option<String> {
 
 /// Returns, for each public key after the first in `sa.pub`, a string that occurs in every token signed by that key.
 fn old_token_patterns(pem: &str) -> Vec<String> {
-    let pattern = |block: &str| {
-        let (_, body) = block.split_once("-----BEGIN PUBLIC KEY-----")?;
-        let der = STANDARD.decode(body.split_whitespace().collect::<String>()).ok()?;
+    let pattern = |der: SubjectPublicKeyInfoDer<'_>| {
         // A token starts with `{"alg":"RS256","kid":"ID"}` in base64, where the ID is the key's digest. The slice
         // is the part of the ID that aligns with base64's three-byte groups, so every token encodes it the same way.
         let id = URL_SAFE_NO_PAD.encode(Sha256::digest(der));
         Some(URL_SAFE_NO_PAD.encode(id.get(2..41)?))
     };
-    pem.split("-----END").skip(1).filter_map(pattern).collect()
+    SubjectPublicKeyInfoDer::pem_slice_iter(pem.as_bytes())
+        .skip(1)
+        .flatten()
+        .filter_map(pattern)
+        .collect()
 }

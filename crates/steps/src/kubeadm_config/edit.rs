@@ -3,6 +3,7 @@
 //! Positions come from the parser. The result is parsed again and must equal the desired document, so unexpected
 //! formatting causes an error rather than a corrupted file.
 
+use rrecover_base::url::Url;
 use rrecover_base::yaml::{Node, NodeKind, parse};
 use serde_json::Value;
 
@@ -162,11 +163,8 @@ fn http_endpoints(
 
 /// Combines the host of `url` with the scheme and port of `model`.
 fn like(url: &str, model: &str) -> Option<String> {
-    let (_, place) = url.split_once("://")?;
-    let (host, _) = place.rsplit_once(':')?;
-    let (scheme, rest) = model.split_once("://")?;
-    let (_, port) = rest.rsplit_once(':')?;
-    Some(format!("{scheme}://{host}:{port}"))
+    let (Url { host, .. }, Url { scheme, port, rest, .. }) = (Url::split(url), Url::split(model));
+    (!scheme.is_empty() && !port.is_empty()).then(|| format!("{scheme}://{host}:{port}{rest}"))
 }
 
 /// Edits a YAML list so that it contains exactly the desired URLs.

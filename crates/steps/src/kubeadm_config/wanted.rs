@@ -4,6 +4,7 @@ use super::{Change, Map, edit};
 use crate::args::{whole_number, wrong};
 use crate::host_script::given;
 use crate::{Args, ModuleError};
+use rrecover_base::url::Url;
 use rrecover_clients::kubectl::node_name;
 use rrecover_model::kube::endpoint::control_plane_endpoint;
 use serde_json::Value;
@@ -177,5 +178,5 @@ fn is_host(text: &str) -> bool {
 }
 
 fn port(text: &str) -> Option<u16> {
-    text.rsplit_once(':')?.1.parse().ok().filter(|port| *port > 0)
+    Url::split(text).port.parse().ok().filter(|port| *port > 0)
 }

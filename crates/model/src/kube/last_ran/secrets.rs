@@ -6,6 +6,7 @@
 use super::digest;
 use super::harmless::{Scanner, looks_generated};
 use crate::kube::facts::REDACTED;
+use rrecover_base::url::Url;
 use std::ops::Range;
 
 /// How many hexadecimal digits of a digest are kept: enough to notice a change. They would also confirm a guessed
@@ -56,9 +57,7 @@ pub fn shown_value<'a>(name: &str, value: &'a str) -> &'a str {
 
 /// Masks all of a URL but its scheme, host and port. That of a webhook may have a token.
 pub(crate) fn masked_url(url: &str) -> String {
-    let start = url.find("://").map_or(0, |at| at + 3);
-    let end = url[start..].find(['/', '?']).map_or(url.len(), |at| start + at);
-    match url.split_at(end) {
+    match url.split_at(url.len() - Url::split(url).rest.len()) {
         _ if url.contains('@') => mask(url),
         (_, "" | "/") => url.to_owned(),
         (origin, rest) => format!("{origin}/{}", mask(rest)),

@@ -275,7 +275,9 @@ fn the_default_of_red_hats_package_is_not_a_member() {
 
 #[test]
 fn a_file_in_latin_1_keeps_its_bytes() {
-    assert_eq!(File::new(b"# caf\xe9\n".to_vec(), None).bytes(), b"# caf\xe9\n");
+    let mut file = File::new(b"# caf\xe9\nA=1\n".to_vec(), None);
+    file.text = file.text.replace("A=1", "A=2\nB=3");
+    assert_eq!(file.bytes(), b"# caf\xe9\nA=2\nB=3\n");
 }
 
 /// Seeded: whatever a host has in its files, reading and editing end without a panic.

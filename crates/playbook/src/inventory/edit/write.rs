@@ -18,7 +18,7 @@ impl Change {
         // A link stays a link.
         let path = self.path.canonicalize().map_err(failed)?;
         let found = std::fs::read(&path).map_err(failed)?;
-        let (text, form) = text::decode_with_form(found).map_err(|error| failed(error.into()))?;
+        let (text, form) = text::decode_with_form(&found).map_err(|error| failed(error.into()))?;
         if text != self.before {
             return Err(Problem::new(format!(
                 "`{shown}` was changed by another process during this edit"

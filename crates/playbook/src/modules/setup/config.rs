@@ -1,5 +1,6 @@
 //! Parses INI files like Python's `configparser` with its default options.
 
+use rrecover_base::ini;
 use serde_json::{Map, Value};
 
 /// Why a text cannot be read.
@@ -38,52 +39,23 @@ pub(super) fn parse(text: &str) -> Result<Map<String, Value>, Unreadable> {
 }
 
 fn read(text: &str) -> Result<(Pairs, Vec<(String, Pairs)>), Unreadable> {
-    let mut defaults = Pairs::new();
-    let mut sections: Vec<(String, Pairs)> = Vec::new();
-    let mut in_defaults = false;
-    // How far the line of the last name was indented; what is further goes on with its value.
-    let mut name_indent: Option<usize> = None;
-    for line in text.lines() {
-        let body = line.trim();
-        if body.starts_with(['#', ';']) {
-            continue;
-        }
-        let pairs =
-            if in_defaults { Some(&mut defaults) } else { sections.last_mut().map(|s| &mut s.1) };
-        let indent = line.len() - line.trim_start().len();
-        let going_on = name_indent.is_some_and(|name| body.is_empty() || indent > name);
-        if going_on {
-            if let Some((_, value)) = pairs.and_then(|pairs| pairs.last_mut()) {
-                value.push('\n');
-                value.push_str(body);
-            }
-            continue;
-        }
-        if body.is_empty() {
-            continue;
-        }
-        if let Some(name) = body.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-            in_defaults = name.0 == "DEFAULT";
-            name_indent = None;
-            if !in_defaults {
-                if name.0.is_empty() || sections.iter().any(|(known, _)| known == name.0) {
-                    return Err(Unreadable::Text);
-                }
-                sections.push((name.0.to_owned(), Pairs::new()));
-            }
-            continue;
-        }
-        let (name, value) = body.split_once(['=', ':']).ok_or(Unreadable::Text)?;
-        let name = name.trim().to_lowercase();
-        let pairs = pairs.ok_or(Unreadable::Text)?;
-        if name.is_empty() || pairs.iter().any(|(known, _)| *known == name) {
+    let (found, problems) = ini::parse("", text);
+    problems.or(()).map_err(|_| Unreadable::Text)?;
+    let (mut defaults, mut sections) = (Pairs::new(), Vec::<(String, Pairs)>::new());
+    for ini::Section { name, entries } in found {
+        let pairs = if name == "DEFAULT" {
+            &mut defaults
+        } else if name.is_empty() || sections.iter().any(|(known, _)| *known == name) {
             return Err(Unreadable::Text);
+        } else {
+            &mut sections.push_mut((name, Pairs::new())).1
+        };
+        for entry in entries {
+            if pairs.iter().any(|(known, _)| *known == entry.key) {
+                return Err(Unreadable::Text);
+            }
+            pairs.push((entry.key, entry.value));
         }
-        pairs.push((name, value.trim().to_owned()));
-        name_indent = Some(indent);
-    }
-    for (_, value) in sections.iter_mut().flat_map(|(_, pairs)| pairs).chain(&mut defaults) {
-        value.truncate(value.trim_end().len());
     }
     Ok((defaults, sections))
 }

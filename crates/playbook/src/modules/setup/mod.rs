@@ -57,7 +57,7 @@ impl Module for Setup {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let asked = list_or_all(args)?;
         let collectors = subsets::collectors(&asked)?;
-        let filter = Filter::new(&comma_list(args, "filter")?)?;
+        let filter = Filter::new(&comma_list(args, "filter")?);
         let patience = whole_number(args, "gather_timeout")?.unwrap_or(10).max(1);
         let names: Vec<&str> = collectors.iter().copied().collect();
         let script = HostScript::default()

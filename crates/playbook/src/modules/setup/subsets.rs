@@ -1,7 +1,7 @@
 //! Selects facts: `gather_subset` applies before they are gathered, and `filter` afterwards.
 
 use super::super::ModuleError;
-use regex::Regex;
+use crate::wildcard::wildcard;
 use std::collections::BTreeSet;
 
 /// What gathers facts together, the names by which parts of it are asked for, and what else is
@@ -174,68 +174,29 @@ fn bad(subset: &str) -> ModuleError {
 }
 
 /// Which facts are given back.
-pub(super) struct Filter(Vec<Regex>);
+pub(super) struct Filter(Vec<glob::Pattern>);
 
 impl Filter {
     /// One of the patterns has to match a fact's name, with or without `ansible_` in front.
-    pub(super) fn new(patterns: &[String]) -> Result<Self, ModuleError> {
+    pub(super) fn new(patterns: &[String]) -> Self {
         let mut filters = Vec::new();
         for pattern in patterns {
             let prefixes: &[&str] = match pattern.as_str() {
-                "" => return Ok(Self(Vec::new())),
+                "" => return Self(Vec::new()),
                 known if ["ansible_", "facter", "ohai"].iter().any(|p| known.starts_with(p)) => {
                     &[""]
                 }
                 _ => &["", "ansible_"],
             };
             for prefix in prefixes {
-                filters.push(glob(&format!("{prefix}{pattern}"))?);
+                filters.push(wildcard(&format!("{prefix}{pattern}")));
             }
         }
-        Ok(Self(filters))
+        Self(filters)
     }
 
     /// Whether a fact of that name is given back.
     pub(super) fn holds(&self, name: &str) -> bool {
-        self.0.is_empty() || self.0.iter().any(|glob| glob.is_match(name))
+        self.0.is_empty() || self.0.iter().any(|glob| glob.matches(name))
     }
-}
-
-/// A shell's pattern with `*`, `?`, `[…]` and `[!…]`.
-fn glob(pattern: &str) -> Result<Regex, ModuleError> {
-    let mut text = String::from("(?s)^");
-    let mut rest = pattern;
-    while let Some(c) = rest.chars().next() {
-        rest = &rest[c.len_utf8()..];
-        match c {
-            '*' => text.push_str(".*"),
-            '?' => text.push('.'),
-            '[' => match set(rest) {
-                Some((set, after)) => {
-                    text.push_str(&set);
-                    rest = after;
-                }
-                None => text.push_str("\\["),
-            },
-            c => text.push_str(&regex::escape(&c.to_string())),
-        }
-    }
-    text.push('$');
-    Regex::new(&text).map_err(|_| ModuleError::Argument {
-        name: "filter".to_owned(),
-        reason: format!("is not a pattern: `{pattern}`"),
-    })
-}
-
-/// What stands after a bracket up to the closing one, as a regular expression, and what follows.
-fn set(rest: &str) -> Option<(String, &str)> {
-    let (sign, body) = rest.strip_prefix('!').map_or(("", rest), |body| ("^", body));
-    // A closing bracket at the beginning belongs to the set.
-    let first = usize::from(body.starts_with(']'));
-    let end = first + body[first..].find(']')?;
-    let escaped: String = body[..end]
-        .chars()
-        .flat_map(|c| if "\\[]^&~".contains(c) { vec!['\\', c] } else { vec![c] })
-        .collect();
-    Some((format!("[{sign}{escaped}]"), &body[end + 1..]))
 }

@@ -1,54 +1,31 @@
 //! Implements the filters on URLs.
 
+use crate::percent::{form_encoded, path_encoded};
 use crate::template::call::{Arguments, Plugin, plugin};
 use crate::template::methods::pairs;
 use crate::template::python::python_text;
 use crate::template::value::{dict, is_list, is_map, none, refuse};
 use minijinja::{Error, Value};
+use percent_encoding::percent_decode_str;
 
 pub(super) const FILTERS: &[Plugin] = &[
-    plugin("urldecode", &[], |call| Ok(Value::from(decode(&call.input_str()?.replace('+', " "))))),
+    plugin("urldecode", &[], |call| {
+        Ok(Value::from(
+            &*percent_decode_str(&call.input_str()?.replace('+', " ")).decode_utf8_lossy(),
+        ))
+    }),
     plugin("urlencode", &[], url_encode),
     plugin("urlsplit", &["query?"], url_split),
 ];
 
-fn encode(text: &str, slash: bool) -> String {
-    let mut out = String::new();
-    for byte in text.bytes() {
-        let plain = byte.is_ascii_alphanumeric() || b"_.-~".contains(&byte);
-        if plain || (slash && byte == b'/') {
-            out.push(char::from(byte));
-        } else {
-            out.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    out
-}
-
-fn decode(text: &str) -> String {
-    let mut bytes = Vec::new();
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let code = after
-            .get(..2)
-            .filter(|_| *first == b'%')
-            .and_then(|code| std::str::from_utf8(code).ok())
-            .and_then(|code| u8::from_str_radix(code, 16).ok());
-        bytes.push(code.unwrap_or(*first));
-        rest = if code.is_some() { after.get(2..).unwrap_or_default() } else { after };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
 /// Text for a path, where slashes stay; pairs for a query, where blanks become `+`.
 fn url_encode(call: &Arguments<'_>) -> Result<Value, Error> {
     if !is_map(&call.input) && !is_list(&call.input) {
-        return Ok(Value::from(encode(&call.input_text()?, true)));
+        return Ok(Value::from(path_encoded(&call.input_text()?)));
     }
     let mut parts = Vec::new();
     for (key, value) in pairs(&call.input)? {
-        let quoted =
-            |value: &Value| python_text(value).map(|text| encode(&text, false).replace("%20", "+"));
+        let quoted = |value: &Value| python_text(value).map(|text| form_encoded(&text));
         parts.push(format!("{}={}", quoted(&key)?, quoted(&value)?));
     }
     Ok(Value::from(parts.join("&")))

@@ -1,11 +1,7 @@
 //! Splits `creates=/x name="a b" {{ c }}` into words as Ansible does, never inside quotes or template braces.
 
-use rrecover_base::yaml::{Node, NodeKind};
-use serde_json::Value;
-use std::borrow::Cow;
-
 /// The words of a short form, quotes kept.
-pub(super) fn words(text: &str) -> Result<Vec<&str>, &'static str> {
+pub(crate) fn words(text: &str) -> Result<Vec<&str>, &'static str> {
     let mut words = Vec::new();
     let mut start: Option<usize> = None;
     let mut quote: Option<char> = None;
@@ -28,7 +24,7 @@ pub(super) fn words(text: &str) -> Result<Vec<&str>, &'static str> {
             }
             _ => {}
         }
-        if c.is_whitespace() && quote.is_none() && depth == 0 {
+        if matches!(c, ' ' | '\n') && quote.is_none() && depth == 0 {
             if let Some(begin) = start.take() {
                 words.extend(text.get(begin..at));
             }
@@ -49,32 +45,8 @@ pub(super) fn words(text: &str) -> Result<Vec<&str>, &'static str> {
     Ok(words)
 }
 
-/// `name=value` as name and value, when the word is one.
-pub(super) fn key_value(word: &str) -> Option<(&str, &str)> {
-    let (name, value) = word.split_once('=')?;
-    let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-    is_name.then_some((name, value))
-}
-
-/// `name=x tasks_from=y` behind an import or include as the mapping that it stands for; anything
-/// else as it is.
-pub(super) fn spelled_out(node: &Node) -> Cow<'_, Node> {
-    let text = node.as_str().unwrap_or_default();
-    let pairs: Option<Vec<_>> =
-        words(text).ok().and_then(|words| words.into_iter().map(key_value).collect());
-    let Some(pairs) = pairs.filter(|pairs| !pairs.is_empty()) else { return Cow::Borrowed(node) };
-    let scalar = |text: String| {
-        let kind = NodeKind::Scalar(Value::from(text));
-        Node { location: node.location.clone(), kind }
-    };
-    let entry =
-        |(name, value): (&str, &str)| (scalar(name.to_owned()), scalar(unescape(unquote(value))));
-    let kind = NodeKind::Mapping(pairs.into_iter().map(entry).collect());
-    Cow::Owned(Node { location: node.location.clone(), kind })
-}
-
 /// The word without the quotes around it.
-pub(super) fn unquote(word: &str) -> &str {
+pub(crate) fn unquote(word: &str) -> &str {
     ['"', '\'']
         .iter()
         .find_map(|quote| word.strip_prefix(*quote)?.strip_suffix(*quote))
@@ -82,7 +54,7 @@ pub(super) fn unquote(word: &str) -> &str {
 }
 
 /// A word with Python's escapes put in, as Ansible reads `name="a\nb"`.
-pub(super) fn unescape(word: &str) -> String {
+pub(crate) fn unescape(word: &str) -> String {
     let mut out = String::with_capacity(word.len());
     let mut rest = word;
     while let Some(at) = rest.find('\\') {
