@@ -7,7 +7,7 @@ use rrecover_model::decision::{
     Action, DeadMember, EtcdDecision, JoiningMember, Restore, SnapshotFile,
 };
 use rrecover_model::kube::decision::{ApiServer, JoiningNode, KubeDecision};
-use rrecover_playbook::modules::{self, Args};
+use rrecover_playbook::modules::Args;
 use rrecover_playbook::playbook::{Play, Playbook, Step, Task, load};
 use rrecover_playbook::template::Scope;
 use rrecover_recovery::catalog::Modules;
@@ -448,7 +448,7 @@ fn what_changes_anything_for_good_says_so_and_how_it_is_undone() {
 fn the_plan_has_the_commands_of_every_dangerous_step() {
     for (_, module, args) in rendered(&restore(None)) {
         if module.starts_with("etcd_") {
-            let preview = modules::find(&module).unwrap().preview(&Args(args));
+            let preview = rrecover_steps::modules::find(&module).unwrap().preview(&Args(args));
             assert!(!preview.is_empty(), "{module}");
         }
     }

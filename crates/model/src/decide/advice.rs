@@ -44,11 +44,7 @@ pub(super) fn ways_out(view: &EtcdView<'_>) -> Vec<Remedy> {
     let mut ways = match etcd(&view) {
         Err(refusal) => last_resort::ways_out(&view, &refusal),
         Ok(draft) if draft.action == Action::Nothing => {
-            let ways = drift::of(&view);
-            let follows =
-                || join::control_planes(&view, draft).is_ok_and(|it| it.action != Action::Nothing);
-            let ways = if ways.is_empty() && follows() { vec![play()] } else { ways };
-            [ways, early_warnings::soon(&view)].concat()
+            [without_changes_to_etcd(&view, draft), early_warnings::soon(&view)].concat()
         }
         Ok(draft) => acting(&view, draft),
     };
@@ -86,6 +82,21 @@ fn left_to_installer(view: &EtcdView<'_>) -> Option<Remedy> {
 fn etcd(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
     refusal_rules::before(Stage::Goal, view)?;
     refusal_rules::after(Stage::Decided, view, recovery::etcd(view))
+}
+
+/// Returns the remediations if rrecover itself would leave etcd alone. A stacked member still joins with its node.
+fn without_changes_to_etcd(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
+    let outside = view.nodes.iter().filter(|node| node.member.is_none() && node.in_etcd());
+    let outside: Vec<&EtcdNode<'_>> = outside.collect();
+    let can_join = |node: &&EtcdNode<'_>| node.reached() && view.is_stacked(node);
+    let (all, waits) = (drift::of(view, &outside), outside.iter().any(can_join));
+    let first = match join::control_planes(view, draft) {
+        Ok(plan) if plan.action != Action::Nothing && (waits || all.is_empty()) => vec![play()],
+        Err(refusal) if waits => last_resort::ways_out(view, &refusal),
+        _ => return all,
+    };
+    let absent: Vec<&EtcdNode<'_>> = outside.into_iter().filter(|node| !can_join(node)).collect();
+    [first, drift::of(view, &absent)].concat()
 }
 
 /// Returns the remediations for a cluster that needs a recovery. Bringing unreachable hosts online comes first.

@@ -10,15 +10,14 @@ use crate::etcd_view::{EtcdNode, EtcdView, names, option};
 use crate::status::{Member, StoredMember};
 use crate::words::{PLAY, are, listed};
 
-/// Returns a remedy for each problem found, the most serious first.
-pub(super) fn of(view: &EtcdView<'_>) -> Vec<Remedy> {
+/// Returns a remedy for each problem found, the most serious first. `outside` are the etcd hosts that cannot join.
+pub(super) fn of(view: &EtcdView<'_>, outside: &[&EtcdNode<'_>]) -> Vec<Remedy> {
     let nodes = |test: &dyn Fn(&EtcdNode<'_>) -> bool| -> Vec<&EtcdNode<'_>> {
         view.nodes.iter().filter(|node| test(node)).collect()
     };
     let mut ends = Vec::from_iter(view.is_emptied().then(|| original_data(view)));
-    let outside = nodes(&|node| node.member.is_none() && node.in_etcd());
-    ends.extend(replaced(view, &outside));
-    ends.extend(missing(view, &outside));
+    ends.extend(replaced(view, outside));
+    ends.extend(missing(view, outside));
     ends.extend(too_few(view));
     ends.extend(crashing(view));
     let marked = nodes(&|node| node.declared() && node.healthy());

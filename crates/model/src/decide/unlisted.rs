@@ -77,18 +77,17 @@ pub(super) fn add_to_inventory(view: &EtcdView<'_>) -> Option<Remedy> {
 }
 
 /// Adds the advice to complete the inventory if `ways` lose data, and the probed hosts have no data and list no member.
-/// A survivor outside the inventory would then go unseen.
+/// A survivor outside the inventory would then go unseen, unless a known backup lists it.
 pub(super) fn advise_survivor(view: &EtcdView<'_>, ways: &mut Vec<Remedy>) {
     let mut etcds = view.status.hosts.values().flat_map(|it| &it.etcd);
-    if ways.iter().any(|way| !way.loses.is_empty())
+    if let Some(at) = ways.iter().position(|way| !way.loses.is_empty())
         && (has_no_data(view) || !view.nodes.iter().any(EtcdNode::reached))
         && etcds.all(|it| peer_urls(it).next().is_none())
+        && view.status.stored.is_none()
         && !view.distribution.conventions().single_host
     {
-        ways.push(
-            "add any other host that ran etcd to the inventory first: its data may have survived"
-                .into(),
-        );
+        let way = "add any other host that ran etcd to the inventory: its data may have survived";
+        ways.insert(at, way.into());
     }
 }
 

@@ -79,6 +79,15 @@ fn a_member_comes_with_its_control_plane() {
 }
 
 #[test]
+fn a_reachable_host_whose_member_was_removed_is_advised_to_join() {
+    let lab = three().reinstalled("node3").no_member("node3").stacked();
+    let case = wanting(Goal::Recover, &lab).fresh("node3");
+    let ways = crate::assess(&case.wanted, &case.status).ways;
+    assert_eq!(ways[0].command, crate::words::PLAY, "{ways:?}");
+    assert!(ways.iter().all(|way| !way.what.contains("back online")), "{ways:?}");
+}
+
+#[test]
 fn a_control_plane_that_lost_its_member_joins_anew() {
     // The first of all: nobody gets programs from it, and nobody is sent to its API server.
     let decision = wanting(Goal::Recover, &three().wiped("node1").stacked()).decided();

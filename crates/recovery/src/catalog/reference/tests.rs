@@ -100,7 +100,7 @@ impl Names {
 
 /// The string literals of [`READERS`] that have the form of a variable's name.
 fn literals() -> BTreeSet<String> {
-    let literal = Regex::new(r#""([a-z][a-z0-9]*(?:_[a-z0-9]+)*)""#).unwrap();
+    let literal = Regex::new(r#"(?:"|\{\{ )([a-z][a-z0-9]*(?:_[a-z0-9]+)*)(?:"| \|)"#).unwrap();
     let mut found = BTreeSet::new();
     for text in READERS {
         let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap();
