@@ -20,6 +20,9 @@ const PLAYBOOK: &[(&str, &[&str])] = &[
 /// The modules of the playbook engine that import nothing, and that all others may import.
 const SHARED: [&str; 4] = ["percent", "testing", "wildcard", "words"];
 
+/// The sources of the crates that do no I/O.
+const PURE: [&str; 3] = ["crates/state/src", "crates/diagnosis/src", "crates/decisions/src"];
+
 /// The words that name each family of distributions, and the folders that are its home. Kubespray and kubeadm are the
 /// default, which has no words of its own.
 const FAMILIES: [(&[&str], &[&str]); 5] = [
@@ -37,9 +40,11 @@ const FAMILIES: [(&[&str], &[&str]); 5] = [
 /// support matrix, and the lab.
 const REGISTRIES: &[&str] = &[
     "crates/lab",
-    "crates/model/src/detect.rs",
-    "crates/model/src/distribution/mod.rs",
-    "crates/model/src/distribution/support",
+    "crates/state/src/detect.rs",
+    "crates/state/src/distribution/mod.rs",
+    "crates/state/src/distribution/registry.rs",
+    "crates/shell/src/registry.rs",
+    "crates/state/src/distribution/support",
     "crates/recovery/src/catalog/variables.yml",
     "crates/steps/src/lib.rs",
     "crates/steps/src/modules.rs",
@@ -65,15 +70,17 @@ fn imports_of_the_playbook_engine_never_go_upward() {
     assert!(wrong.is_empty(), "imports that go upward:\n{}", wrong.join("\n"));
 }
 
-/// Cargo keeps tokio, SSH and the readers of files out of the model, but not the standard library.
+/// Cargo keeps tokio, SSH and the readers of files out of these crates, but not the standard library.
 #[test]
-fn the_model_does_no_io() {
+fn state_diagnosis_and_decisions_do_no_io() {
     let impure =
         regex::Regex::new(r"std::(env|fs|process|time)|text::read|tokio|getrandom|async fn")
             .unwrap();
     let mut wrong = product_lines();
-    wrong.retain(|(file, _, line)| file.starts_with("crates/model") && impure.is_match(line));
-    assert!(wrong.is_empty(), "the model must be pure: {wrong:#?}");
+    wrong.retain(|(file, _, line)| {
+        PURE.iter().any(|it| file.starts_with(it)) && impure.is_match(line)
+    });
+    assert!(wrong.is_empty(), "these crates must be pure: {wrong:#?}");
 }
 
 /// Comments and tests may name a distribution, and so may the line that imports its plays.
@@ -107,17 +114,17 @@ fn paths_and_ports_come_from_the_layout() {
     .unwrap();
     let places = [
         "crates/lab",
-        "crates/model/src/distribution",
-        "crates/model/src/script/preamble.sh",
+        "crates/state/src/distribution",
+        "crates/shell/src/preamble.sh",
         "crates/recovery/src/catalog/variables.yml",
         "crates/steps/src/rke1",
     ]
     .map(PathBuf::from);
-    let plays = FAMILIES
-        .iter()
-        .flat_map(|(_, homes)| *homes)
-        .map(|home| Path::new("playbooks/parts").join(home));
-    let allowed: Vec<PathBuf> = plays.chain(places).collect();
+    let homes = FAMILIES.iter().flat_map(|(_, homes)| *homes);
+    let homes = homes.flat_map(|home| {
+        ["playbooks/parts", "crates/shell/src"].map(|it| Path::new(it).join(home))
+    });
+    let allowed: Vec<PathBuf> = homes.chain(places).collect();
     let mut wrong = product_lines();
     let exempt = regex::Regex::new(r#"PATH="\$PATH"|^except: .{5}'/var/lib/kubelet'"#).unwrap();
     wrong.retain(|(_, _, line)| assumed.is_match(&exempt.replace_all(line, "")));
@@ -151,7 +158,7 @@ fn product_lines() -> Vec<(PathBuf, usize, String)> {
 
 #[test]
 fn imports_form_no_cycle() {
-    for directory in ["crates/model/src", "crates/model/src/decide", "crates/steps/src"] {
+    for directory in PURE.into_iter().chain(["crates/decisions/src/decide", "crates/steps/src"]) {
         let mut imports = imports_among(Path::new(directory));
         assert!(imports.iter().any(|(from, _)| from != "mod"), "{directory}: no import was found");
         // An import is part of a cycle only if its target imports something and its source is imported.
@@ -169,6 +176,20 @@ fn imports_form_no_cycle() {
     }
 }
 
+#[test]
+fn no_two_modules_of_a_directory_import_each_other() {
+    let files = PURE.into_iter().flat_map(|source| rust_files(Path::new(source)));
+    let roots = files.filter(|file| file.ends_with("mod.rs") && !file.ends_with("tests/mod.rs"));
+    let mut wrong = Vec::new();
+    for directory in roots.map(|root| root.parent().unwrap().to_owned()) {
+        let imports = imports_among(&directory);
+        let mutual =
+            imports.iter().filter(|(a, b)| a < b && imports.contains(&(b.clone(), a.clone())));
+        wrong.extend(mutual.map(|(a, b)| format!("{}: {a} and {b}", directory.display())));
+    }
+    assert!(wrong.is_empty(), "{wrong:#?}");
+}
+
 /// What a refusal names is explained in `docs/reference/rules.md`.
 #[test]
 fn every_rule_is_in_the_reference() {
@@ -178,7 +199,7 @@ fn every_rule_is_in_the_reference() {
         number.len() == 2 && number.bytes().all(|byte| byte.is_ascii_digit())
     };
     let mut known = 0;
-    for file in rust_files(Path::new("crates/model/src/decide")) {
+    for file in rust_files(Path::new("crates/decisions/src/decide")) {
         let text = std::fs::read_to_string(&file).unwrap();
         for rule in text.split('"').filter(is_rule) {
             known += 1;

@@ -3,15 +3,16 @@
 #[path = "support/layout.rs"]
 mod layout;
 
-use rrecover_model::decision::{
-    Action, DeadMember, EtcdDecision, EtcdPlaces, JoiningMember, Quorum, Restore, SnapshotFile,
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decision::kube::KubeDecision;
+use rrecover_decisions::decision::{
+    Action, DeadMember, EtcdDecision, EtcdPlaces, JoiningMember, Restore,
 };
-use rrecover_model::kube::decision::KubeDecision;
 use rrecover_playbook::inventory::{Inventory, Sources};
 use rrecover_playbook::plan::{Plan, PlanInput, compile, text};
 use rrecover_playbook::playbook::{Playbook, load};
-use rrecover_recovery::catalog::Modules;
-use rrecover_recovery::catalog::{built_in_names, built_in_text, built_in_texts};
+use rrecover_recovery::catalog::{Modules, built_in_names, built_in_text, built_in_texts};
+use rrecover_state::quorum::Quorum;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::sync::Arc;

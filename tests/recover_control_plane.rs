@@ -3,10 +3,9 @@
 #[path = "support/layout.rs"]
 mod layout;
 
-use rrecover_model::decision::{
-    Action, DeadMember, EtcdDecision, JoiningMember, Restore, SnapshotFile,
-};
-use rrecover_model::kube::decision::{ApiServer, JoiningNode, KubeDecision};
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decision::kube::{ApiServer, JoiningNode, KubeDecision};
+use rrecover_decisions::decision::{Action, DeadMember, EtcdDecision, JoiningMember, Restore};
 use rrecover_playbook::modules::Args;
 use rrecover_playbook::playbook::{Play, Playbook, Step, Task, load};
 use rrecover_playbook::template::Scope;

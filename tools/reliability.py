@@ -31,7 +31,7 @@ def target(file: Path) -> list[str]:
     """How Cargo builds the tests of a source file. What runs very often is optimized."""
     if file.parts[0] == "tests":
         return ["--release", "--test", Path(file.parts[1]).stem]
-    optimized = ["model", "recovery"] if "simulation" in file.parts else []
+    optimized = ["state", "diagnosis", "decisions", "recovery"] if "simulation" in file.parts else []
     return ["--lib", *(f"--config=profile.test.package.rrecover-{name}.opt-level=2" for name in optimized)]
 
 

@@ -16,7 +16,7 @@ PAGE = Path("docs/versions.md")
 # The line of the page after which it is generated.
 MARKER = "<!-- `make test-all` writes the rest of this page. -->\n"
 # Generated from the data by `make matrix`.
-MATRIX = ["docs/distributions/README.md", "crates/model/src/distribution/support/caveats.tsv"]
+MATRIX = ["docs/distributions/README.md", "crates/state/src/distribution/support/caveats.tsv"]
 
 
 @dataclass(frozen=True)

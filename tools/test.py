@@ -83,7 +83,10 @@ SPEED = f"""cargo build {" ".join(CARGO)} --example floor && built=${{CARGO_TARG
     exec benches/speed.py --short "$built/rrecover" "$built/examples/floor" """
 # The million histories run optimized, in parts of this many seeds.
 SEEDS = 250_000
-OPTIMIZED = [f"--config=profile.test.package.rrecover-{name}.opt-level=2" for name in ("model", "recovery")]
+OPTIMIZED = [
+    f"--config=profile.test.package.rrecover-{name}.opt-level=2"
+    for name in ("state", "diagnosis", "decisions", "recovery")
+]
 SIMULATION = ["cargo", "test", *CARGO, "--lib", "--package=rrecover-recovery", *OPTIMIZED, "--"]
 HISTORIES = "tests::simulation::no_history_breaks_an_invariant"
 

@@ -54,8 +54,8 @@ fn words(command: &str) -> Vec<String> {
 #[test]
 fn every_command_in_a_message_can_be_typed() {
     let mut found = Vec::new();
-    for dir in ["crates/inventory/src", "crates/model/src", "crates/report/src"] {
-        commands(Path::new(dir), &mut found);
+    for dir in ["decisions", "diagnosis", "inventory", "report", "state"] {
+        commands(Path::new(&format!("crates/{dir}/src")), &mut found);
     }
     assert!(found.len() > 30, "only {} commands were found", found.len());
     let mut wrong = Vec::new();

@@ -5,8 +5,8 @@ use crate::cli::options::sources::SourceArgs;
 use crate::cli::typed;
 use rrecover_base::error::Failure;
 use rrecover_base::redact::Redactor;
-use rrecover_model::groups::CONTROL_PLANE;
 use rrecover_playbook::inventory::Inventory;
+use rrecover_state::groups::CONTROL_PLANE;
 use similar::{ChangeTag, TextDiff};
 
 pub(crate) use rrecover_inventory::Edit;

@@ -1,8 +1,9 @@
 //! The input of the cases: inventories and probe output that `tools/record.py` recorded, or stand-ins derived from them.
 
-use rrecover_model::decision::{OpenedBackup, OpenedHost, SnapshotFile, WantedCluster};
-use rrecover_model::paths::Deployment;
-use rrecover_model::status::ClusterStatus;
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::{OpenedBackup, OpenedHost, WantedCluster};
 use std::path::{Path, PathBuf};
 
 /// A state that is not recorded: `certificates`, but all of them except those of CAs expire tomorrow.

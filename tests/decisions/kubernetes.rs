@@ -3,7 +3,7 @@
 //! Every etcd host is a control plane, and `worker1` is a worker. A host without etcd's configuration is empty, and API
 //! servers are ready as long as etcd has a quorum.
 
-use rrecover_model::status::{ClusterStatus, HostStatus, Reach};
+use rrecover_state::status::{ClusterStatus, HostStatus, Reach};
 use serde_json::{Value, json};
 
 const NODES: [&str; 4] = ["node1", "node2", "node3", "worker1"];

@@ -1,6 +1,7 @@
 //! The operator of a run that is only compiled.
 
-use rrecover_model::decision::{Decision, Diagnosis};
+use rrecover_decisions::decision::Decision;
+use rrecover_diagnosis::verdict::Diagnosis;
 use rrecover_playbook::event::Event;
 use rrecover_playbook::exec::EventSink;
 use rrecover_playbook::plan::Plan;

@@ -1,7 +1,7 @@
 //! The screen before the question.
 
 use super::input::{EXPIRING, Input};
-use rrecover_model::decision::Decision;
+use rrecover_decisions::decision::Decision;
 use rrecover_playbook::plan::Plan;
 use rrecover_report::{Style, summary};
 

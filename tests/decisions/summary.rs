@@ -1,6 +1,6 @@
 //! Decisions and plans as short text, in which a reviewer can read a change.
 
-use rrecover_model::decision::{Action, Decision, Refusal};
+use rrecover_decisions::decision::{Action, Decision, Refusal};
 use rrecover_playbook::plan::{Plan, PlannedPlay, PlannedTask, Settled};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -2,9 +2,10 @@
 
 use crate::cluster::{Cluster, Way, etcd, make_ca, make_certificate};
 use crate::support::{in_time, one_version};
-use rrecover_model::assess;
-use rrecover_model::decision::{Diagnosis, MemberVerdict, Verdict, WantedCluster, WantedHost};
-use rrecover_model::status::{ClusterStatus, PeerAnswer};
+use rrecover_decisions::assess;
+use rrecover_diagnosis::verdict::{Diagnosis, MemberVerdict, Verdict};
+use rrecover_state::status::{ClusterStatus, PeerAnswer};
+use rrecover_state::wanted::{WantedCluster, WantedHost};
 use std::path::Path;
 
 fn assessed(cluster: &Cluster, status: &ClusterStatus) -> Diagnosis {

@@ -7,9 +7,9 @@ use rrecover_backup::{
     Archive, Backup, BackupError, Content, EtcdSource, Host, MANIFEST, Manifest, Store, VERSION,
 };
 use rrecover_formats::snapshot_file::inspect;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::private_key;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::paths::EtcdPaths;
 use rrecover_testing::{free_port, newest_etcd};
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -2,11 +2,11 @@
 
 use crate::support::{Process, eventually, programs};
 use async_trait::async_trait;
-use rrecover_model::env_file::EnvFile;
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::status::{ClusterStatus, EtcdHost, MemberView, Reach};
 use rrecover_probe::{EtcdAccess, ProbeHost, ProbeLimits, observe};
 use rrecover_ssh::{BoxStream, Command, Connection, LocalConnection, Output, Pool, TransportError};
+use rrecover_state::env_file::EnvFile;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::status::{ClusterStatus, EtcdHost, MemberView, Reach};
 use rrecover_testing::free_port;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

@@ -2,11 +2,12 @@
 
 use crate::cluster::{Cluster, Node, Way, etcd, host, make_ca};
 use crate::support::{eventually, in_time, versions};
-use rrecover_model::decide::decide;
-use rrecover_model::decision::{Action, WantedCluster, WantedHost};
-use rrecover_model::status::{Alarm, ClusterStatus, DataContent, LeftoverKind, MemberView, Reach};
+use rrecover_decisions::decide::decide;
+use rrecover_decisions::decision::Action;
 use rrecover_probe::{AccessError, ProbeLimits, observe};
 use rrecover_ssh::Pool;
+use rrecover_state::status::{Alarm, ClusterStatus, DataContent, LeftoverKind, MemberView, Reach};
+use rrecover_state::wanted::{WantedCluster, WantedHost};
 use rrecover_testing::newest_etcd;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;

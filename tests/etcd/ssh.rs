@@ -2,10 +2,10 @@
 
 use crate::cluster::{Cluster, etcd};
 use crate::support::{Process, eventually, one_version};
-use rrecover_model::status::Reach;
 use rrecover_probe::{EtcdAccess, ProbeHost};
 use rrecover_ssh::settings::{Credentials, Endpoint, Route, Trust};
 use rrecover_ssh::{HostKeyPolicy, Pool, RunAs, Target};
+use rrecover_state::status::Reach;
 use rrecover_testing::{free_port, newest_etcd};
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};

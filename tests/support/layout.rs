@@ -1,6 +1,6 @@
 //! `cluster.layout` for tests that render playbooks without a probe.
 
-use rrecover_model::layout::Layout;
+use rrecover_state::layout::Layout;
 use serde_json::{Value, json};
 
 /// Kubespray's layout on each of these hosts.

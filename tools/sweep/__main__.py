@@ -1,6 +1,6 @@
 """Breaks labs with faults that are taken from the host, and records what the probe and a client see.
 
-Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --lib sweep` judges the
+Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --bins sweep` judges the
 recordings in tests/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
 A lab with a past or an unread edit is repaired with `--yes` alone, and compared with its earlier state.
 """

@@ -5,11 +5,11 @@ use super::{
     Backup, Content, Host, Identities, Manifest, Part, Temporary, manifest_in, manifest_of,
 };
 use rrecover_base::error::{Failure, Kind};
+use rrecover_base::etcd_data::SnapshotFile;
 use rrecover_clients::etcd_binaries::{pack, unpack};
-use rrecover_model::decision::SnapshotFile;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Output, Pool, Sink};
+use rrecover_state::paths::EtcdPaths;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -142,7 +142,9 @@ impl BorrowedEtcd {
 impl Host {
     /// Runs shell code after the script that locates etcd.
     async fn with_etcd(&self, paths: &EtcdPaths, code: &str, into: Sink) -> Result<Output, String> {
-        let script = self.layout(paths).await?.script(paths, self.connection.host()) + code;
+        let script =
+            rrecover_shell::for_etcd(&self.layout(paths).await?, paths, self.connection.host())
+                + code;
         let command = Command::new(script).run_as(self.run_as.clone());
         let output = self.connection.run(command.stdout(into).deadline(DEADLINE)).await;
         output.map_err(|error| error.to_string())

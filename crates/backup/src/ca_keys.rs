@@ -5,9 +5,9 @@
 
 use super::saved_files::list;
 use super::{Backup, BackupError, Content, Identities, Manifest, Part, Store, Trusted};
-use rrecover_model::kube::ca_key::{Authority, CaKey};
-use rrecover_model::kube::saved::HostArchive;
 use rrecover_probe::certificate;
+use rrecover_state::kube::ca_key::{Authority, CaKey};
+use rrecover_state::kube::saved::HostArchive;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use std::path::Path;

@@ -9,11 +9,11 @@ use super::{Archive, BackupError, Content, Host, Manifest, Missing, Part, SavedH
 use bytes::Bytes;
 use clap::ValueEnum;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::status::{ClusterStatus, HostStatus};
-use rrecover_model::url;
 use rrecover_probe::ProbeHost;
 use rrecover_ssh::Pool;
+use rrecover_state::status::{ClusterStatus, HostStatus};
+use rrecover_state::url;
+use rrecover_state::wanted::WantedCluster;
 use std::fmt::Display;
 use tokio::sync::mpsc::Sender;
 

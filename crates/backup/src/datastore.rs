@@ -6,15 +6,15 @@ use super::{Backup, BackupCreator, BackupError, Content, EtcdSource, Manifest, P
 use bytes::Bytes;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
+use rrecover_diagnosis::chain::started_empty;
 use rrecover_formats::{kube_object, sqlite};
-use rrecover_model::backup_source::{NoBackupSource, backup_source};
-use rrecover_model::chain::started_empty;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::Distribution;
-use rrecover_model::kube::server::{Datastore, ServerFacts};
-use rrecover_model::served::api_revisions;
-use rrecover_model::status::{HostStatus, Reach};
 use rrecover_probe::EtcdAccess;
+use rrecover_state::backup_source::{NoBackupSource, backup_source};
+use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::server::{Datastore, ServerFacts};
+use rrecover_state::served::api_revisions;
+use rrecover_state::status::{HostStatus, Reach};
+use rrecover_state::wanted::WantedCluster;
 use std::io::Write as _;
 use std::path::Path;
 use std::time::Duration;
@@ -206,7 +206,7 @@ impl BackupCreator<'_> {
     /// The script that takes a snapshot, if the host's distribution restores only its own backups.
     pub(super) fn snapshot_script(&self, name: &str) -> Option<&'static str> {
         let etcd = self.status.hosts.get(name)?.etcd.as_ref()?;
-        Distribution::recognized(etcd)?.conventions().shell.snapshot
+        rrecover_shell::Scripts::of(Distribution::recognized(etcd)?).snapshot
     }
 }
 

@@ -3,10 +3,10 @@
 use super::saved_files::list;
 use super::{Content, Manifest, Replay, Temporary, download};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::kube::adapt::file_name;
-use rrecover_model::kube::endpoint::{is_pod_of, kube_vip_address};
-use rrecover_model::kube::saved::HostArchive;
-use rrecover_model::url::{host_of, is_local};
+use rrecover_state::kube::adapt::file_name;
+use rrecover_state::kube::endpoint::{is_pod_of, kube_vip_address};
+use rrecover_state::kube::saved::HostArchive;
+use rrecover_state::url::{host_of, is_local};
 use std::path::Path;
 
 /// The part of one control plane in the endpoint, as its saved files show it.

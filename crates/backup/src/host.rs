@@ -2,17 +2,16 @@
 
 use super::images::Export;
 use bytes::Bytes;
-use rrecover_model::distribution::shell;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::layout::{ETCD_BINARIES, KubeLayout, Layout};
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::variables;
 use rrecover_probe as probe;
 use rrecover_probe::{
     ENDPOINT_PARTS, NODE_EXTRAS, NODE_ORIGINS, NODE_PARTS, ProbeLimits, SAVED_PARTS, SYSCTLS,
 };
+use rrecover_shell::{adapt, variables};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Connection, RunAs, Sink};
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::layout::{ETCD_BINARIES, KubeLayout, Layout};
+use rrecover_state::paths::EtcdPaths;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -77,11 +76,11 @@ impl Host {
         let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
         let remarks = self
             .send_with_remarks(
-                kube.script()
+                rrecover_shell::for_kubernetes(&kube)
                     + &settings
                     + &extras
                     + &probe::server_layout()
-                    + &shell::backup()
+                    + &adapt::backup()
                     + script,
                 into,
             )
@@ -96,7 +95,7 @@ impl Host {
     pub async fn etcd_v2(&self, etcd: &EtcdPaths, into: Sender<Bytes>) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
         let data = variables(&[("data", &layout.data_dir)]);
-        let paths = layout.script(etcd, self.connection.host());
+        let paths = rrecover_shell::for_etcd(&layout, etcd, self.connection.host());
         self.send(data + &paths + include_str!("host_v2.sh"), into).await
     }
 
@@ -170,8 +169,8 @@ impl Host {
         ]);
         let parts =
             format!("node_parts() (\n{node}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}");
-        let start = self.kube_layout(etcd, kube).await?.script();
-        let adapt = probe::server_layout() + &shell::backup();
+        let start = rrecover_shell::for_kubernetes(&*self.kube_layout(etcd, kube).await?);
+        let adapt = probe::server_layout() + &adapt::backup();
         self.send(start + &settings + &parts + &adapt + include_str!("host_programs.sh"), into)
             .await
     }

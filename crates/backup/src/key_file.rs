@@ -7,7 +7,7 @@
 use super::settings::{CLUSTER, SIGNERS, STORE};
 use super::{BackupError, Identities, ManifestAuthor, Settings, Store, Trusted, sign};
 use rrecover_base::redact::Secret;
-use rrecover_model::env_file::EnvFile;
+use rrecover_state::env_file::EnvFile;
 use russh::keys::PrivateKey;
 use russh::keys::ssh_key::private::Ed25519Keypair;
 use sha2::{Digest as _, Sha256};

@@ -1,7 +1,7 @@
 //! Defines the manifest, which lists a backup's parts, their origin and their checksums.
 
 use super::BackupError;
-use rrecover_model::status::Member;
+use rrecover_state::status::Member;
 use serde::{Deserialize, Serialize};
 
 /// The version of the manifest's format.

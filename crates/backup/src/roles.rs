@@ -1,11 +1,11 @@
 //! Chooses the hosts whose binaries and images a backup saves: one of each role. All others are like them.
 
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::Distribution;
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::paths::Deployment;
-use rrecover_model::status::{ClusterStatus, HostStatus, Unit};
 use rrecover_probe::ProbeHost;
+use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::{ClusterStatus, HostStatus, Unit};
+use rrecover_state::wanted::WantedCluster;
 
 /// What a host's binaries are saved for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -107,7 +107,7 @@ pub(super) fn is_balancer(host: &ProbeHost, wanted: &WantedCluster) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rrecover_model::status::{EtcdHost, Reach, Tools};
+    use rrecover_state::status::{EtcdHost, Reach, Tools};
     use serde_json::json;
 
     /// A host whose kubelet, if it has one, runs this static pod.
@@ -126,7 +126,7 @@ mod tests {
     fn one_host_of_each_role_is_saved() {
         let hosts = ["etcd1", "etcd2", "cp1", "cp2", "lb"].map(|name| ProbeHost {
             name: name.to_owned(),
-            paths: rrecover_model::paths::EtcdPaths::default(),
+            paths: rrecover_state::paths::EtcdPaths::default(),
             client_url: String::new(),
             peers: Vec::new(),
             etcd: name.starts_with("etcd"),

@@ -3,10 +3,10 @@
 use super::ca_keys::{fetch_older_keys, keys_of, older_keys};
 use super::{Backup, Content, Identities, Manifest, Part, Store, Temporary, Trusted};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::kube::facts::PodManifest;
-use rrecover_model::kube::last_ran::{Record, digest};
-use rrecover_model::kube::saved::{HostArchive, SavedFiles};
 use rrecover_probe::{describe, manifest};
+use rrecover_state::kube::last_ran::{Record, digest};
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::kube::saved::{HostArchive, SavedFiles};
 use std::borrow::Cow;
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};

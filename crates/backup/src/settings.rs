@@ -2,7 +2,7 @@
 
 use super::{BackupError, KeyFile, Store};
 use indexmap::IndexSet;
-use rrecover_model::env_file::EnvFile;
+use rrecover_state::env_file::EnvFile;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 

@@ -4,7 +4,7 @@ use super::endpoint::SavedEndpoint;
 use super::saved_files::list;
 use super::{Backup, Content, Manifest, Point, Replay, Temporary, download, recorded};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::kube::facts::PodManifest;
+use rrecover_state::kube::manifest::PodManifest;
 use std::collections::BTreeSet;
 
 impl Replay<'_> {

@@ -4,8 +4,8 @@
 use super::changes::Period;
 use super::{Backup, BackupError, Manifest, Store, Trusted, recorded};
 use rrecover_base::units::local_time;
-use rrecover_model::decision::Remedy;
-use rrecover_model::status::{SeenBackup, StoredMoment};
+use rrecover_diagnosis::remedy::Remedy;
+use rrecover_state::status::{SeenBackup, StoredMoment};
 use std::path::Path;
 
 /// In seconds.

@@ -6,9 +6,9 @@ mod images;
 use super::*;
 use age::secrecy::ExposeSecret as _;
 use bytes::Bytes;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::LocalConnection;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::paths::EtcdPaths;
 use russh::keys::PrivateKey;
 use russh::keys::ssh_key::private::Ed25519Keypair;
 use std::os::unix::fs::symlink;
@@ -248,7 +248,7 @@ fn programs_for_others_have_nothing_that_names_their_host() {
     }
     let script = format!(
         "saved_parts=parts\nwith_origins() {{ cat; }}\nnode_parts() {{\n{said}}}\n{}{}",
-        rrecover_model::distribution::shell::backup(),
+        rrecover_shell::adapt::backup(),
         include_str!("host_programs.sh")
     );
     let output = Command::new("sh").args(["-c", &script]).output().unwrap();

@@ -2,9 +2,9 @@
 
 use super::{BorrowedEtcd, Host};
 use rrecover_clients::SCRATCH_ETCD;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input};
+use rrecover_state::paths::EtcdPaths;
 use serde_json::Value;
 use std::path::Path;
 use std::time::Duration;
@@ -52,7 +52,8 @@ impl Host {
             DEADLINE.as_secs(),
             packed.is_some()
         );
-        let on_host = self.layout(paths).await?.script(paths, self.connection.host());
+        let on_host =
+            rrecover_shell::for_etcd(&self.layout(paths).await?, paths, self.connection.host());
         let script = limits + &on_host + SCRATCH_ETCD + include_str!("trial_restore.sh");
         let command = Command::new(script)
             .run_as(self.run_as.clone())

@@ -5,7 +5,7 @@ use super::trial_restore::TrialError;
 use super::{Backup, BackupError, BorrowedEtcd, Content, Host, Identities, Part, Temporary};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_formats::{snapshot_file, sqlite};
-use rrecover_model::paths::EtcdPaths;
+use rrecover_state::paths::EtcdPaths;
 use std::path::Path;
 
 /// Compares every stored part with its checksum. Needs no key.

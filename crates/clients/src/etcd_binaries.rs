@@ -1,7 +1,7 @@
 //! Takes etcd's binaries out of a backup's archives on this machine, and packs them for a host.
 
 use flate2::bufread::GzDecoder;
-use rrecover_model::layout::ETCD_BINARIES;
+use rrecover_state::layout::ETCD_BINARIES;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::fs::File;

@@ -1,12 +1,12 @@
 //! Gives a step the layout of Kubernetes on its host.
 
-use rrecover_model::distribution::kubespray::defaults;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::layout::{KubeLayout, Located, Origin};
 use rrecover_playbook::modules::args::{whole_number, wrong};
 use rrecover_playbook::modules::host_script::{HostScript, absolute, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError};
 use rrecover_probe::{self as probe, ProbeLimits};
+use rrecover_state::distribution::kubespray::defaults;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::layout::{KubeLayout, Located, Origin};
 use serde_json::json;
 
 /// Reads the layout as it is now, because earlier tasks may have changed the host. The task's arguments override it.
@@ -29,9 +29,9 @@ pub async fn kube_script(context: &Context, args: &Args) -> Result<HostScript, M
     Ok(script_of(&*kube_layout(context, args).await?))
 }
 
-/// Returns [`KubeLayout::script`] for a step to append to.
+/// Returns [`rrecover_shell::for_kubernetes`] for a step to append to.
 pub fn script_of(layout: &KubeLayout) -> HostScript {
-    HostScript::default().then(&layout.script())
+    HostScript::default().then(&rrecover_shell::for_kubernetes(&layout))
 }
 
 /// Returns what is known without asking the host: the task's arguments, what the run's probe has found on the host or

@@ -21,7 +21,7 @@ use rrecover_ssh::files::FileError;
 
 /// Shell functions for the images of a host's container runtime.
 pub const IMAGES: &str =
-    concat!(include_str!("../../model/src/script/preamble.sh"), include_str!("images.sh"));
+    concat!(include_str!("../../shell/src/preamble.sh"), include_str!("images.sh"));
 
 /// The shell function `relabel`.
 pub const RELABEL: &str = include_str!("relabel.sh");

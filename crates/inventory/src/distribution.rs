@@ -1,8 +1,8 @@
 //! Adapts a distribution's inventory to the groups and variables that rrecover's steps read.
 
-use rrecover_model::distribution::{Conventions, Distribution};
-use rrecover_model::groups::{CONTROL_PLANE, ETCD, WORKERS};
 use rrecover_playbook::inventory::{Inventory, Variable, Variables};
+use rrecover_state::distribution::{Conventions, Distribution};
+use rrecover_state::groups::{CONTROL_PLANE, ETCD, WORKERS};
 
 /// The distribution whose group the inventory has.
 pub fn distribution(inventory: &Inventory) -> Option<Distribution> {

@@ -2,8 +2,8 @@
 
 use indexmap::IndexMap;
 use rrecover_base::error::Problem;
-use rrecover_model::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD};
 use rrecover_playbook::inventory::{Inventory, Step, ToSteps};
+use rrecover_state::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD};
 
 /// The groups whose hosts can be marked as broken, each with the group that marks them.
 const BROKEN: [(&str, &str); 3] = [

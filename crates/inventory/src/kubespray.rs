@@ -4,8 +4,8 @@
 //! `group_vars/k8s_cluster/`, and no group of that name.
 
 use rrecover_base::error::Problems;
-use rrecover_model::groups::{CONTROL_PLANE, WORKERS};
 use rrecover_playbook::inventory::{Inventory, Sources};
+use rrecover_state::groups::{CONTROL_PLANE, WORKERS};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

@@ -14,20 +14,20 @@ use crate::distribution;
 use indexmap::IndexSet;
 use rrecover_base::error::{Problem, did_you_mean, near_matches};
 use rrecover_base::units::RENEW_BEFORE_DAYS;
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{INITIAL_CLUSTER, REPAIR, WantedCluster, WantedHost, WantedNode};
-use rrecover_model::distribution::Distribution;
-use rrecover_model::distribution::kubespray::defaults::{
+use rrecover_playbook::inventory::Inventory;
+use rrecover_state::distribution::Distribution;
+use rrecover_state::distribution::kubespray::defaults::{
     API_PORT, ETCD_CLIENT_PORT, ETCD_PEER_PORT,
 };
-use rrecover_model::groups::{
+use rrecover_state::groups::{
     BALANCERS, BROKEN_CONTROL_PLANE, BROKEN_ETCD, CONTROL_PLANE, ETCD, WORKERS,
 };
-use rrecover_model::paths::Deployment;
-use rrecover_model::url::{bracketed, host_of, is_local, url_at};
-use rrecover_model::warning::{ACKNOWLEDGED, Warning};
-use rrecover_model::words::shell_word;
-use rrecover_playbook::inventory::Inventory;
+use rrecover_state::paths::Deployment;
+use rrecover_state::repair::REPAIR;
+use rrecover_state::url::{bracketed, host_of, is_local, url_at};
+use rrecover_state::wanted::{Consent, INITIAL_CLUSTER, WantedCluster, WantedHost, WantedNode};
+use rrecover_state::warning::{ACKNOWLEDGED, Warning};
+use rrecover_state::words::shell_word;
 use serde_json::Value;
 use std::net::IpAddr;
 

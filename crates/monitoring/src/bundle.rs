@@ -2,13 +2,14 @@
 //!
 //! No files are copied. Only known variables and journal fields are included, and [`Scrubber`] redacts secrets.
 
-use flate2::{Compression, write::GzEncoder};
+use flate2::Compression;
+use flate2::write::GzEncoder;
 use rrecover_base::redact::Redactor;
-use rrecover_model::status::{ClusterStatus, HostStatus};
 use rrecover_playbook::inventory::Inventory;
 use rrecover_playbook::journal::{Line, Record, Run, STRUCK_OUT, State};
 use rrecover_probe::scrubber::Scrubber;
 use rrecover_recovery::catalog::reference;
+use rrecover_state::status::{ClusterStatus, HostStatus};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 

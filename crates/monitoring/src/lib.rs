@@ -6,7 +6,7 @@ mod metrics;
 pub use bundle::Bundle;
 pub use metrics::Metrics;
 
-use rrecover_model::decision::Severity;
+use rrecover_diagnosis::severity::Severity;
 
 /// The exit code of `diagnose --exit-code`. No other outcome of any command uses 10, 11 or 12.
 pub fn exit_code(severity: Severity) -> u8 {

@@ -1,10 +1,11 @@
 //! Converts a diagnosis to metrics. A value that was not observed has no sample, as a zero would be misleading.
 
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
+use rrecover_diagnosis::kube_view::{KubeDiagnosis, KubeVerdict};
+use rrecover_diagnosis::severity::Severity;
+use rrecover_diagnosis::verdict::{Diagnosis, MemberVerdict};
 use rrecover_formats::exposition::Exposition;
-use rrecover_model::decision::{Diagnosis, MemberVerdict, Severity};
-use rrecover_model::kube_view::{KubeDiagnosis, KubeVerdict};
-use rrecover_model::status::{ClusterStatus, Reach, SeenBackup};
+use rrecover_state::status::{ClusterStatus, Reach, SeenBackup};
 
 /// A name without `rrecover_`, and its help text.
 type Gauge = (&'static str, &'static str);

@@ -3,8 +3,8 @@
 use super::sections::{FrameError, Sections};
 use base64::Engine as _;
 use indexmap::IndexMap;
-use rrecover_model::kube::adapt::is_authority;
-use rrecover_model::kube::status::Certificate;
+use rrecover_state::kube::adapt::is_authority;
+use rrecover_state::kube::status::Certificate;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};

@@ -3,7 +3,7 @@
 use super::objects::{COMPONENTS, DAEMON_SETS, DEPLOYMENTS, each, list, readiness, text};
 use super::sections::Sections;
 use jiff::Timestamp;
-use rrecover_model::kube::status::{Components, NodeView, Outage};
+use rrecover_state::kube::status::{Components, NodeView, Outage};
 use serde_json::Value;
 
 /// A DaemonSet of the system, or the cluster's DNS, that lacks ready pods.

@@ -5,16 +5,16 @@ use super::{EtcdAccess, ProbeHost, ProbeLimits, host, kube, read_copy};
 use rrecover_base::quote;
 use rrecover_etcd_api::RangeRequest;
 use rrecover_formats::kube_object;
-use rrecover_model::discovered::{Balancer, Discovered, is_stacked};
-use rrecover_model::distribution::Distribution;
-use rrecover_model::distribution::kubespray::defaults;
-use rrecover_model::kube::server::Datastore;
-use rrecover_model::kube::status::{KubeHost, NodeView};
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::paths::Deployment;
-use rrecover_model::status::{DataContent, EtcdHost, Member, Unit};
-use rrecover_model::url::{host_of, is_local};
 use rrecover_ssh::{Command, Connection, RunAs};
+use rrecover_state::discovered::{Balancer, Discovered, is_stacked};
+use rrecover_state::distribution::Distribution;
+use rrecover_state::distribution::kubespray::defaults;
+use rrecover_state::kube::server::Datastore;
+use rrecover_state::kube::status::{KubeHost, NodeView};
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::{DataContent, EtcdHost, Member, Unit};
+use rrecover_state::url::{host_of, is_local};
 use std::net::IpAddr;
 use std::sync::Arc;
 use tokio::time::timeout;
@@ -261,7 +261,7 @@ async fn api_servers(
 ) -> Option<Vec<String>> {
     let script = format!(
         "{}kubectl --kubeconfig {} --request-timeout 5s get --raw /api/v1/namespaces/default/endpoints/kubernetes",
-        layout.script(),
+        rrecover_shell::for_kubernetes(&layout),
         quote(&layout.kubelet_kubeconfig)
     );
     let command = Command::new(script).run_as(run_as).deadline(ProbeLimits::default().host);

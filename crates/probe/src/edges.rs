@@ -5,11 +5,12 @@ use super::{ProbeLimits, script};
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
 use rrecover_base::quote;
-use rrecover_model::kube::edge::{BrokenEdge, OPERATOR, Stage};
-use rrecover_model::kube::facts::{NodeFacts, PodManifest};
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::script::variables;
+use rrecover_shell::variables;
 use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::kube::edge::{BrokenEdge, OPERATOR, Stage};
+use rrecover_state::kube::facts::NodeFacts;
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::layout::KubeLayout;
 use zeroize::Zeroizing;
 
 /// Lower-case parts of the errors of Go and curl. Any other error, such as a slow answer, says nothing about the edge.
@@ -67,7 +68,7 @@ async fn attempt_of(
     clients: Vec<Client>,
     server: &str,
 ) -> Option<Zeroizing<String>> {
-    let mut text = script::prelude(limits) + &layout.script();
+    let mut text = script::prelude(limits) + &rrecover_shell::for_kubernetes(&layout);
     let patience = (limits.host.as_secs() / 4).max(2).to_string();
     text += &variables(&[("patience", patience.as_str()), ("server", server)]);
     text += include_str!("edges.sh");
@@ -185,7 +186,7 @@ mod tests {
 
     #[test]
     fn the_password_of_a_proxy_stays_out_of_the_script() {
-        let spec = rrecover_model::kube::last_ran::PodSpec::parse(
+        let spec = rrecover_state::kube::last_ran::PodSpec::parse(
             "{kind: Pod, metadata: {name: a}, spec: {containers: [{image: a, env: [{name: TOKEN, value: a},
               {name: HTTPS_PROXY, value: 'https://me:p@ss@proxy:1'}, {name: no_proxy, value: 'a, b'}]}]}}",
         );

@@ -5,13 +5,13 @@ use super::error::AccessError;
 use super::sections::Sections;
 use crate::etcd_json::{self, EndpointHash};
 use rrecover_base::quote;
-use rrecover_model::status::MemberView;
 use rrecover_ssh::{Command, Connection, RunAs, TransportError};
+use rrecover_state::status::MemberView;
 use serde_json::Value;
 use std::time::Duration;
 
 const SCRIPT: &str =
-    concat!(include_str!("../../model/src/script/preamble.sh"), include_str!("etcdctl.sh"));
+    concat!(include_str!("../../shell/src/preamble.sh"), include_str!("etcdctl.sh"));
 
 /// Extra time for starting one process per request, which is slow on a loaded host.
 const FOR_PROCESSES: Duration = Duration::from_secs(2);

@@ -2,7 +2,7 @@
 
 use crate::scrubber::redact_quote;
 use rrecover_formats::log;
-use rrecover_model::kube::facts::{
+use rrecover_state::kube::service::{
     AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY, KILLED, OUT_OF_MEMORY,
 };
 use serde_json::Value;

@@ -5,7 +5,7 @@ use super::sections::Sections;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use indexmap::IndexMap;
-use rrecover_model::kube::last_ran::{Container, File, Identity, digest};
+use rrecover_state::kube::last_ran::{Container, File, Identity, digest};
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use serde_json::Value;
 use std::net::IpAddr;

@@ -1,11 +1,11 @@
 //! Parses the traces of earlier repairs on a host: records of restores and runs, data copies, and unsafe etcd flags.
 
 use super::sections::Sections;
-use rrecover_model::goal::NAMES;
-use rrecover_model::status::{
+use rrecover_state::goal::NAMES;
+use rrecover_state::status::{
     DataCopy, RestoreRecord, RunMark, RunState, SalvageMarks, UnsafeSetting,
 };
-use rrecover_model::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
+use rrecover_state::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
 /// Parses a restore record. Its lines are: the cluster token, the time, the source (`given SHA-256` or `own`), the
 /// members (`NAME=PEER_URL,…`) and the revision bump. Older rrecover versions did not write the last two lines.

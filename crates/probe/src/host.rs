@@ -10,15 +10,15 @@ use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, peer_port, script}
 use crate::etcd_json::snapshot_status;
 use indexmap::IndexMap;
 use rrecover_base::redact::Secret;
-use rrecover_model::env_file::EnvFile;
-use rrecover_model::layout::Layout;
-use rrecover_model::paths::Deployment;
-use rrecover_model::script::variables;
-use rrecover_model::status::{
+use rrecover_shell::variables;
+use rrecover_ssh::{Connection, RunAs, TransportError};
+use rrecover_state::env_file::EnvFile;
+use rrecover_state::layout::Layout;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::{
     DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, SalvageMarks,
     Tools, Unit, beside_data,
 };
-use rrecover_ssh::{Connection, RunAs, TransportError};
 
 const SCRIPT: &str = include_str!("host.sh");
 /// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.
@@ -93,7 +93,7 @@ pub(super) async fn look(
     let script = [
         "identifies=yes\n",
         &script::prelude(limits),
-        &layout.script(declared, &target.name),
+        &rrecover_shell::for_etcd(&layout, declared, &target.name),
         &variables(&[
             ("data", &*layout.data_dir),
             ("pending", SalvageMarks::PENDING),

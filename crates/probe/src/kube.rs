@@ -12,14 +12,14 @@ use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_base::url::Url;
-use rrecover_model::distribution::{Distribution, shell};
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog, Upstreams};
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::{CA, variables};
-use rrecover_model::status::Unit;
+use rrecover_shell::{CA, adapt, variables};
 use rrecover_ssh::{Connection, RunAs, TransportError};
+use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::kube::status::{ApiView, FileSystem, KubeHost, Manifest, PodLog, Upstreams};
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::status::Unit;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -126,10 +126,10 @@ async fn inspect(
         ("endpoint_name", layout.endpoint_name().unwrap_or_default().to_owned()),
     ]);
     let start = script::prelude(limits)
-        + &layout.script()
+        + &rrecover_shell::for_kubernetes(&layout)
         + &inputs
         + &super::kubeconfig_readers::script(&layout)
-        + &shell::kubernetes()
+        + &adapt::kubernetes()
         + &server_layout()
         + REQUEST
         + include_str!("api_client.sh");

@@ -5,10 +5,10 @@ use super::layout::MOST_ROUND_TRIPS;
 use super::sections::Sections;
 use super::{ProbeLimits, script};
 use indexmap::IndexSet;
-use rrecover_model::kube::translation::Interface;
-use rrecover_model::layout::{KubeLayout, Sources};
-use rrecover_model::script::{PREAMBLE, variables};
+use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::kube::interface::Interface;
+use rrecover_state::layout::{KubeLayout, Sources};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 

@@ -3,13 +3,13 @@
 use super::kube::look;
 use super::objects::{NODES, SYSTEM};
 use super::sections::Sections;
-use rrecover_model::kube::facts::NodeFacts;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::status::Unit;
 use rrecover_ssh::LocalConnection;
+use rrecover_state::kube::facts::NodeFacts;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::status::Unit;
 use serde_json::json;
 use std::time::Duration;
 

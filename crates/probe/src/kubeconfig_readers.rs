@@ -1,8 +1,8 @@
 //! Finds the static pods that have started before a kubeconfig that they mount was written, such as kube-vip after a
 //! renewal. Clients of the API read their kubeconfig only once.
 
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::script::{MAIN_PROCESS, variables};
+use rrecover_shell::{MAIN_PROCESS, variables};
+use rrecover_state::layout::KubeLayout;
 
 /// The unit of a process's start time in `/proc`, on every architecture that Kubernetes runs on.
 const TICKS_PER_SECOND: i64 = 100;

@@ -4,7 +4,7 @@ use super::access::EtcdAccess;
 use super::tunnel::connect;
 use futures_util::stream::{self, StreamExt as _};
 use rrecover_etcd_api::{Client, RangeRequest};
-use rrecover_model::status::{Alarm, Directory, MemberView};
+use rrecover_state::status::{Alarm, Directory, MemberView};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 

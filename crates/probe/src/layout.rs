@@ -6,12 +6,12 @@ use super::{ProbeLimits, kube_layout, script};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexSet;
-use rrecover_model::layout::{
+use rrecover_shell::{PREAMBLE, variables};
+use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::layout::{
     BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
 };
-use rrecover_model::paths::{Deployment, EtcdPaths};
-use rrecover_model::script::{PREAMBLE, variables};
-use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::paths::{Deployment, EtcdPaths};
 
 /// The maximum number of round trips to a host. Each fetches the files that the previously fetched files refer to.
 pub(super) const MOST_ROUND_TRIPS: usize = 6;

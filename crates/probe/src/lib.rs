@@ -80,16 +80,16 @@ use futures_util::FutureExt as _;
 use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexMap;
-use rrecover_model::distribution::Distribution;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::kube::server::Datastore;
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::status::{
+use rrecover_ssh::{Connection, Pool, RunAs, TransportError};
+use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::kube::server::Datastore;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::status::{
     ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
 };
-use rrecover_model::url::same_url;
-use rrecover_ssh::{Connection, Pool, RunAs, TransportError};
+use rrecover_state::url::same_url;
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::OnceLock;

@@ -1,6 +1,6 @@
 //! Recognizes known failure messages in etcd's log.
 
-use rrecover_model::status::LogSign;
+use rrecover_state::status::LogSign;
 
 /// Lower-case log fragments, each with the failure that it indicates.
 const SIGNS: &[(&str, LogSign)] = &[

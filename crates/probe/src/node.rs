@@ -7,15 +7,15 @@ use crate::kubeconfig_readers::stale;
 use crate::scrubber::{redact_flag, redact_quote};
 use indexmap::IndexMap;
 use rrecover_formats::log;
-use rrecover_model::kube::by_hand::added_by_hand;
-use rrecover_model::kube::endpoint::{
+use rrecover_state::kube::by_hand::added_by_hand;
+use rrecover_state::kube::endpoint::{
     EndpointFacts, control_plane_endpoint, etcd_endpoints, kube_vip_address,
 };
-use rrecover_model::kube::facts::{
-    DryRun, EMPTY, Exit, Listener, MISSING, NOT_EXECUTABLE, NodeFacts, PodManifest, Service,
-};
-use rrecover_model::kube::last_ran::PodSpec;
-use rrecover_model::layout::KubeLayout;
+use rrecover_state::kube::facts::{DryRun, EMPTY, Listener, MISSING, NOT_EXECUTABLE, NodeFacts};
+use rrecover_state::kube::last_ran::PodSpec;
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::kube::service::{Exit, Service};
+use rrecover_state::layout::KubeLayout;
 
 pub(super) const SERVICE: &str = include_str!("service.sh");
 pub(super) const NODE: &str = include_str!("node.sh");

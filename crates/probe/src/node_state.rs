@@ -5,7 +5,7 @@ use super::node::quoted;
 use super::sections::Sections;
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
-use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
+use rrecover_state::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
 
 pub(super) const SCRIPTS: &str =
     concat!(include_str!("node_state.sh"), include_str!("node_containers.sh"));

@@ -2,7 +2,7 @@
 
 use super::sections::Sections;
 use rrecover_formats::kube_object::CONTROL_PLANE_ROLES;
-use rrecover_model::kube::status::NodeView;
+use rrecover_state::kube::status::NodeView;
 use serde_json::Value;
 
 // The host trims the answers by their indentation, so each is asked for with `pretty`.

@@ -1,6 +1,6 @@
 //! Tests how `on_host.sh` finds etcd and reads its configuration.
 
-use rrecover_model::paths::{Deployment, EtcdPaths};
+use rrecover_state::paths::{Deployment, EtcdPaths};
 use rrecover_testing::write_script;
 use std::io::Read as _;
 use std::path::PathBuf;
@@ -61,7 +61,10 @@ impl Host {
 
     /// What a script prints that stands behind the one that finds etcd.
     fn says(&self, script: &str) -> String {
-        let script = format!("set -eu\n{}\n{script}", self.paths.script("node1"));
+        let script = format!(
+            "set -eu\n{}\n{script}",
+            rrecover_shell::for_declared_etcd(&self.paths, "node1")
+        );
         let output = Command::new("sh").args(["-c", &script]).output().unwrap();
         let text = |bytes| String::from_utf8(bytes).unwrap();
         assert!(output.status.success(), "{}", text(output.stderr));
@@ -94,7 +97,7 @@ fn how_etcd_is_run_is_seen_on_the_host_unless_the_inventory_says_it() {
 fn a_static_pods_arguments_are_settings_as_in_an_environment_file() {
     let host = Host::new();
     host.write("kubernetes/manifests/etcd.yaml", MANIFEST);
-    let file = rrecover_model::env_file::EnvFile::parse(&host.says("settings"));
+    let file = rrecover_state::env_file::EnvFile::parse(&host.says("settings"));
     assert_eq!(
         file.keys(),
         [
@@ -155,7 +158,8 @@ fn another_installers_etcd_is_found_by_what_only_it_has() {
     let host = Host::new();
     let place = host.directory.path().display().to_string();
     let with = |script: &str| {
-        let text = host.paths.script("node1").replace("/etc/", &format!("{place}/etc/"));
+        let text = rrecover_shell::for_declared_etcd(&host.paths, "node1")
+            .replace("/etc/", &format!("{place}/etc/"));
         let output =
             Command::new("sh").args(["-c", &format!("set -eu\n{text}\n{script}")]).output();
         String::from_utf8(output.unwrap().stdout).unwrap().trim_end().to_owned()
@@ -184,7 +188,10 @@ fn the_configuration_file_of_k3s_is_read_as_settings() {
     let paths =
         EtcdPaths { env_file: file, deployment: Some(Deployment::Embedded), ..host.paths.clone() };
     let says = |name: &str| {
-        let script = format!("set -eu\n{}\nsetting {name}", paths.script("node1"));
+        let script = format!(
+            "set -eu\n{}\nsetting {name}",
+            rrecover_shell::for_declared_etcd(&paths, "node1")
+        );
         let output = Command::new("sh").args(["-c", &script]).output().unwrap();
         String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
     };

@@ -6,9 +6,9 @@ use indexmap::{IndexMap, IndexSet};
 use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, kube_pod};
-use rrecover_model::kube::last_ran::{DataDirectory, Mirror, Objects};
-use rrecover_model::status::WORKING_DIRECTORIES;
 use rrecover_ssh::{Command, Connection, RunAs};
+use rrecover_state::kube::last_ran::{DataDirectory, Mirror, Objects};
+use rrecover_state::status::WORKING_DIRECTORIES;
 use std::time::Duration;
 
 /// The timeout for searching a host, and reading the revisions of what is found.
@@ -110,7 +110,7 @@ fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rrecover_model::status::beside_data;
+    use rrecover_state::status::beside_data;
 
     #[test]
     fn the_working_directories_of_runs_are_not_found() {

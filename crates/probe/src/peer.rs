@@ -7,8 +7,8 @@ use super::credentials::Credentials;
 use super::error::AccessError;
 use super::peer_port;
 use crate::etcd_json;
-use rrecover_model::status::PeerList;
 use rrecover_ssh::Connection;
+use rrecover_state::status::PeerList;
 use std::time::Duration;
 
 /// Asks the member behind a peer URL for the member list.

@@ -5,7 +5,7 @@ use super::{ProbeHost, own_urls, tunnel};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_etcd_api::Client;
-use rrecover_model::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
+use rrecover_state::status::{DataSample, HashSample, HostStatus, MemberView, RevisionSample};
 use std::time::Duration;
 use tokio::time::{Instant, timeout};
 

@@ -4,9 +4,8 @@
 
 use regex::{Captures, Regex};
 use rrecover_base::redact::{Redactor, Secret};
-use rrecover_model::kube::facts::REDACTED;
-use rrecover_model::kube::last_ran::secrets::unknown_values;
 use rrecover_playbook::journal::{STRUCK_OUT, clean_variables};
+use rrecover_state::kube::last_ran::secrets::{REDACTED, unknown_values};
 use serde_json::{Map, Value};
 use std::sync::LazyLock;
 

@@ -3,14 +3,14 @@
 use super::exits::{self, value};
 use super::node::{quoted, service};
 use super::sections::Sections;
-use rrecover_model::distribution::shell;
-use rrecover_model::kube::server::{Datastore, DeletedDatabase, PodFailure, ServerFacts};
+use rrecover_shell::adapt;
+use rrecover_state::kube::server::{Datastore, DeletedDatabase, PodFailure, ServerFacts};
 
 pub(super) const SERVER: &str = include_str!("server.sh");
 
 /// Returns the script that defines the function `locate_server`, and those for the server's static pods.
 pub fn server_layout() -> String {
-    shell::server() + include_str!("server_layout.sh") + include_str!("server_pods.sh")
+    adapt::server() + include_str!("server_layout.sh") + include_str!("server_pods.sh")
 }
 
 /// Returns `None` for a host that was not probed as a server.

@@ -2,7 +2,7 @@
 
 /// A shell script that lists a Kubernetes node's files and services. The script's header documents inputs and output.
 pub const NODE_PARTS: &str =
-    concat!(include_str!("../../model/src/script/preamble.sh"), include_str!("node_parts.sh"));
+    concat!(include_str!("../../shell/src/preamble.sh"), include_str!("node_parts.sh"));
 /// A shell script that lists a node's extra files that belong to no package. It must run after [`SYSCTLS`].
 pub const NODE_EXTRAS: &str = include_str!("node_extras.sh");
 /// Defines the shell functions that find the services of the API endpoint.
@@ -21,5 +21,5 @@ pub const SYSCTLS: &str = include_str!("sysctls.sh");
 /// Defines the shell function `request`, which asks the host's API server with curl.
 pub const REQUEST: &str = include_str!("request.sh");
 
-/// Defines the shell function `print_unsafe_candidates`. It must follow the script that `EtcdPaths::script` returns.
+/// Defines the shell function `print_unsafe_candidates`. It must follow the script that `rrecover_shell::for_etcd` returns.
 pub const CANDIDATES: &str = include_str!("candidates.sh");

@@ -7,9 +7,9 @@
 use super::access::EtcdAccess;
 use rrecover_base::quote;
 use rrecover_formats::snapshot_file::bolt::{BoltError, Bytes, Database};
-use rrecover_model::status::{DataContent, DataTime, EtcdHost, Progress, StoredMember};
-use rrecover_model::version::Version;
 use rrecover_ssh::{Command, Connection, RunAs};
+use rrecover_state::status::{DataContent, DataTime, EtcdHost, Progress, StoredMember};
+use rrecover_state::version::Version;
 use std::cell::Cell;
 use std::collections::HashMap;
 use std::io;

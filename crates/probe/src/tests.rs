@@ -4,7 +4,7 @@ use super::host::{LookError, read};
 use super::log::signs;
 use super::sections::{FrameError, Sections};
 use super::*;
-use rrecover_model::status::{DataContent, LeftoverKind, LogSign, RestoreRecord, Unit};
+use rrecover_state::status::{DataContent, LeftoverKind, LogSign, RestoreRecord, Unit};
 
 /// A host's answer with the lines of one section put in the place of what stands there.
 fn answer(section: &str, lines: &str) -> String {

@@ -10,7 +10,7 @@ use super::run::{Run, cluster};
 use super::session::Session;
 use super::variables::Current;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::Decision;
+use rrecover_decisions::decision::Decision;
 use rrecover_playbook::event::{Event, VERSION};
 use rrecover_playbook::exec::{Cancel, Level, Options, RunOutcome, Runner, Services};
 use rrecover_playbook::journal::{Checkpoint, JournalError, Record};

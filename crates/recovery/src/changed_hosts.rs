@@ -1,11 +1,12 @@
 //! Describes the hosts whose files `playbooks/parts/replace-files.yml` replaces, and what has to work on them afterwards.
 
 use indexmap::IndexSet;
-use rrecover_model::assess;
-use rrecover_model::decision::{MemberVerdict, WantedCluster};
-use rrecover_model::layout::Layout;
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_decisions::assess;
+use rrecover_diagnosis::verdict::MemberVerdict;
 use rrecover_ssh::Output;
+use rrecover_state::layout::Layout;
+use rrecover_state::status::{ClusterStatus, HostStatus};
+use rrecover_state::wanted::WantedCluster;
 use serde::Serialize;
 use serde_json::{Value, json};
 

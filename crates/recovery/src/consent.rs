@@ -3,10 +3,12 @@
 use super::operator::{Answer, Operator};
 use super::run::Run;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decide::refused_unattended;
-use rrecover_model::decision::{Action, Decision, Refusal, Remedy, WantedCluster};
-use rrecover_model::status::ClusterStatus;
+use rrecover_decisions::decide::refused_unattended;
+use rrecover_decisions::decision::{Action, Decision, Refusal};
+use rrecover_diagnosis::remedy::Remedy;
 use rrecover_report as report;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Whether two decisions plan the same actions on the same hosts. Ignores revisions and sizes, which keep changing.

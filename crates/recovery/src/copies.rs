@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use rrecover_backup::settings::{CLUSTER, KEY_FILE, SIGN_WITH, STORE};
 use rrecover_backup::{KeyFile, Settings, Survey};
 use rrecover_formats::snapshot_file::revision_of;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::goal::Goal;
-use rrecover_model::status::{ClusterStatus, DataCopy};
 use rrecover_playbook::journal::{Run, list};
+use rrecover_state::goal::Goal;
+use rrecover_state::status::{ClusterStatus, DataCopy};
+use rrecover_state::wanted::WantedCluster;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 

@@ -6,16 +6,19 @@ use super::run::Run;
 use indexmap::{IndexMap, IndexSet};
 use rrecover_backup::{Temporary, files_in, manifest_of};
 use rrecover_base::error::{Failure, Kind};
+use rrecover_base::etcd_data::SnapshotFile;
 use rrecover_base::quote;
+use rrecover_decisions::decision::{Action, Decision};
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, sqlite};
-use rrecover_model::decision::{Action, Decision, REPAIR, RepairAction, SnapshotFile};
-use rrecover_model::kube::encryption::{self, IDENTITY, Rules};
-use rrecover_model::kube::facts::PodManifest;
-use rrecover_model::script::{PREAMBLE, variables};
-use rrecover_model::status::ClusterStatus;
 use rrecover_probe::server_layout;
+use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Output, Pool};
+use rrecover_state::kube::encryption;
+use rrecover_state::kube::encryption::{IDENTITY, Rules};
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::repair::{REPAIR, RepairAction};
+use rrecover_state::status::ClusterStatus;
 use std::path::Path;
 
 /// The names with which the operator overrides each check.

@@ -4,12 +4,12 @@ use super::run::Run;
 use super::session::Session;
 use rrecover_base::error::{Failure, Problem, Problems};
 use rrecover_inventory::wanted::events;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::goal::Goal;
 use rrecover_playbook::inventory::Inventory;
 use rrecover_playbook::journal::new_id;
 use rrecover_playbook::plan::HostScopes;
 use rrecover_ssh::Pool;
+use rrecover_state::goal::Goal;
+use rrecover_state::wanted::WantedCluster;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, OnceLock};
 

@@ -4,12 +4,12 @@ use super::integrity::Integrity;
 use super::session::Session;
 use futures_util::future::join_all;
 use indexmap::{IndexMap, IndexSet};
-use rrecover_model::chain::{Gap, gaps};
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::kube::last_ran::{DataDirectory, Objects};
-use rrecover_model::status::{ClusterStatus, DataContent, HostStatus};
+use rrecover_diagnosis::chain::{Gap, gaps};
 use rrecover_probe::{ApiServer, data_directories, stored_objects};
 use rrecover_ssh::Pool;
+use rrecover_state::kube::last_ran::{DataDirectory, Objects};
+use rrecover_state::status::{ClusterStatus, DataContent, HostStatus};
+use rrecover_state::wanted::WantedCluster;
 use std::sync::{Arc, PoisonError};
 
 /// How often a failing request to a ready API server is sent.

@@ -1,8 +1,8 @@
 //! Determines a run's goal: the operation, such as `recover-control-plane`, that its playbooks name with `decide:`.
 
 use rrecover_base::error::Problem;
-use rrecover_model::goal;
 use rrecover_playbook::playbook::Playbook;
+use rrecover_state::goal;
 
 /// Returns the goal that all the playbooks share; `None` if they name none.
 pub(super) fn goal(playbooks: &[Playbook]) -> Result<Option<String>, Problem> {

@@ -1,10 +1,11 @@
 //! Makes a recovery decision, checks it for data loss, and lists the data that this round and the next may lose.
 
-use rrecover_model::decide;
-use rrecover_model::decide::restore_after;
-use rrecover_model::decision::{Action, Decision, Refusal, WantedCluster};
-use rrecover_model::guard::{Change, Guard, Loss};
-use rrecover_model::status::{ClusterStatus, Holes};
+use rrecover_decisions::decide;
+use rrecover_decisions::decide::restore_after;
+use rrecover_decisions::decision::{Action, Decision, Refusal};
+use rrecover_decisions::guard::{Change, Guard, Loss};
+use rrecover_state::status::{ClusterStatus, Holes};
+use rrecover_state::wanted::WantedCluster;
 
 /// A decision that has passed the guard's data-loss checks, and may run once the operator confirms it.
 pub(super) struct Guarded {

@@ -6,10 +6,10 @@ use super::node_leases::{list_until, silent_nodes};
 use super::run::Run;
 use rrecover_backup::manifest_in;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::judge::{Judge, NodeLeases};
-use rrecover_model::status::ClusterStatus;
+use rrecover_decisions::judge::{Judge, NodeLeases};
 use rrecover_ssh::Pool;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 use std::path::PathBuf;
 
 /// The cluster before such a playbook changes it.

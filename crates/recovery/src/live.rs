@@ -8,16 +8,16 @@ use super::run::Run;
 use super::wanted::agreed;
 use indexmap::IndexMap;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::{
-    Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
-};
-use rrecover_model::departure::Departure;
-use rrecover_model::judge::NodeLeases;
-use rrecover_model::kube_view::baseline;
-use rrecover_model::outcome::outcome;
-use rrecover_model::status::ClusterStatus;
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decision::{Action, Decision, Refusal, Verification};
+use rrecover_decisions::judge::NodeLeases;
+use rrecover_decisions::outcome::outcome;
+use rrecover_diagnosis::kube_view::baseline;
 use rrecover_playbook::event::Event;
 use rrecover_ssh::Pool;
+use rrecover_state::departure::Departure;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 use serde_json::json;
 use std::sync::Arc;
 

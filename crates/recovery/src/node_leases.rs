@@ -2,10 +2,10 @@
 
 use super::observe::SETTLING;
 use futures_util::future::join_all;
-use rrecover_model::judge::{Judge, NodeLeases};
-use rrecover_model::status::ClusterStatus;
+use rrecover_decisions::judge::{Judge, NodeLeases};
 use rrecover_probe::ApiServer;
 use rrecover_ssh::Pool;
+use rrecover_state::status::ClusterStatus;
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 

@@ -7,18 +7,18 @@ use super::standstill::{has_moved, is_at_standstill, is_leaderless};
 use indexmap::IndexSet;
 use rrecover_backup::Console;
 use rrecover_base::error::{Failure, Problem};
-use rrecover_model::decide::unlisted_members;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::goal::Goal;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::quorum::unsettled_for;
-use rrecover_model::status::{ClusterStatus, EtcdHost, HostStatus, Unit};
-use rrecover_model::upstreams::keep_own;
+use rrecover_decisions::decide::unlisted_members;
 use rrecover_probe::{Awaited, ProbeHost, ProbeLimits, listening, observe_telling};
 use rrecover_ssh::Pool;
+use rrecover_state::goal::Goal;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::quorum::unsettled_for;
+use rrecover_state::status::{ClusterStatus, EtcdHost, HostStatus, Unit};
+use rrecover_state::upstreams::keep_own;
+use rrecover_state::wanted::WantedCluster;
 use serde_json::{Map, Value};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Once};
@@ -365,7 +365,7 @@ impl Session {
 
     /// Returns the hosts that may have etcd's binaries, with their paths: the group `etcd`, then the control planes.
     pub fn etcd_hosts(&self) -> Result<Vec<(String, EtcdPaths)>, Problem> {
-        use rrecover_model::groups::{CONTROL_PLANE, ETCD};
+        use rrecover_state::groups::{CONTROL_PLANE, ETCD};
         let groups = [ETCD].into_iter().chain(CONTROL_PLANE);
         let names: IndexSet<String> =
             groups.flat_map(|it| self.inventory.group_hosts(it)).collect();

@@ -7,12 +7,12 @@ use super::live::DIAGNOSE;
 use super::preflight::Planned;
 use super::run::Run;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::guard::Guard;
+use rrecover_decisions::guard::Guard;
 use rrecover_playbook::event::Event;
 use rrecover_playbook::plan::{Plan, PlannedTask};
 use rrecover_report::may_run;
 use rrecover_ssh::Pool;
+use rrecover_state::wanted::WantedCluster;
 use std::sync::Arc;
 
 impl Run {

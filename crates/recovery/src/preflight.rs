@@ -6,13 +6,13 @@ use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexSet;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::Decision;
-use rrecover_model::layout::{KubeLayout, Layout, parent};
-use rrecover_model::script::variables;
-use rrecover_model::status::{ClusterStatus, Reach};
+use rrecover_decisions::decision::Decision;
 use rrecover_playbook::plan::{Plan, PlannedPlay, Settled};
 use rrecover_probe::{ProbeLimits, kube_layout};
+use rrecover_shell::variables;
 use rrecover_ssh::{Command, Output, Pool};
+use rrecover_state::layout::{KubeLayout, Layout, parent};
+use rrecover_state::status::{ClusterStatus, Reach};
 use rrecover_steps::needs::{CHECKS, NOTE, Need, needs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -53,7 +53,9 @@ impl Run {
                 surveys.push(async move {
                     // A playbook may name a peer that the inventory does not list as a node.
                     if planned.status.hosts.get(peer)?.kube().is_none() {
-                        prelude += &read_layout(pool, peer, &declared).await?.script();
+                        prelude += &rrecover_shell::for_kubernetes(
+                            &*read_layout(pool, peer, &declared).await?,
+                        );
                     }
                     let output = output(pool, peer, prelude + &script);
                     output.await.filter(Output::success).map(|it| (need, it.stdout_text()))
@@ -113,7 +115,7 @@ impl Run {
         });
         let variables =
             variables(&[("data_parent", data_parent), ("joins", if joins { "yes" } else { "no" })]);
-        Ok(layout.script(&declared, host) + &variables + CHECKS)
+        Ok(rrecover_shell::for_etcd(&layout, &declared, host) + &variables + CHECKS)
     }
 }
 

@@ -1,10 +1,10 @@
 //! Keeps the record of what each healthy host ran, in the state directory.
 
 use super::journal::directory;
-use rrecover_model::chain::records;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::kube::last_ran::{Record, digest};
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_diagnosis::chain::records;
+use rrecover_state::kube::last_ran::{Record, digest};
+use rrecover_state::status::{ClusterStatus, HostStatus};
+use rrecover_state::wanted::WantedCluster;
 use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};

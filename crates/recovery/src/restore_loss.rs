@@ -4,9 +4,10 @@ use super::consent::question;
 use super::run::Run;
 use rrecover_backup::{Api, BorrowedEtcd, Comparison, Difference, Host, Living, Material, Twin};
 use rrecover_base::error::{Failure, Problem};
-use rrecover_model::decision::{Decision, WantedCluster};
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_decisions::decision::Decision;
 use rrecover_ssh::Pool;
+use rrecover_state::status::{ClusterStatus, HostStatus};
+use rrecover_state::wanted::WantedCluster;
 use std::fmt::Display;
 use std::path::Path;
 

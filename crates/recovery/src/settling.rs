@@ -3,13 +3,13 @@
 use super::observe::MISSED;
 use super::run::Run;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::chain::maybe_off;
-use rrecover_model::decide;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::kube_view::{LONGEST_PAUSE, apis_to_come};
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_decisions::decide;
+use rrecover_diagnosis::chain::maybe_off;
+use rrecover_diagnosis::kube_view::{LONGEST_PAUSE, apis_to_come};
 use rrecover_playbook::playbook::Playbook;
 use rrecover_ssh::Pool;
+use rrecover_state::status::{ClusterStatus, HostStatus};
+use rrecover_state::wanted::WantedCluster;
 
 /// The decision rules that refuse to act while no API server is ready.
 const NEED_API: [&str; 3] = ["P19", "P20", "P22"];
@@ -57,7 +57,8 @@ impl Run {
         self.session.adopt_layouts(wanted, &status);
         self.check_origin(wanted, &status)?;
         if let Some(source) = &self.session.repair_source {
-            let (files, manifest) = source.files(status.lacks_programs()).await?;
+            let (files, manifest) =
+                source.files(rrecover_diagnosis::chain::lacks_programs(&status)).await?;
             self.is_own(&manifest, source.directory.path(), &status)?;
             wanted.saved_keys.clone_from(&files.ca_keys);
             wanted.saved_files = Some(files);

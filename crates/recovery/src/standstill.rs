@@ -2,7 +2,7 @@
 //! host joins.
 
 use jiff::Timestamp;
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_state::status::{ClusterStatus, HostStatus};
 
 /// The age in seconds up to which a probe is reused. Somebody may have worked on the hosts since an older one.
 const RECENT: i64 = 20;
@@ -36,7 +36,7 @@ pub(super) fn has_moved(earlier: &ClusterStatus, now: &ClusterStatus) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rrecover_model::status::{EtcdHost, RunMark};
+    use rrecover_state::status::{EtcdHost, RunMark};
 
     /// A recorded probe without quorum, taken now, after a change to the survivor.
     fn probe(change: fn(&mut EtcdHost)) -> ClusterStatus {

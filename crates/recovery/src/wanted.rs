@@ -3,14 +3,15 @@
 use super::session::Session;
 use rrecover_backup as backup;
 use rrecover_base::error::{Failure, Kind, Problem, Problems, did_you_mean, near_matches};
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::assess;
 use rrecover_formats::snapshot_file;
 use rrecover_inventory::{distribution, wanted};
-use rrecover_model::assess;
-use rrecover_model::decision::{OpenedBackup, SnapshotFile, WantedCluster};
-use rrecover_model::goal::Goal;
-use rrecover_model::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD};
-use rrecover_model::status::ClusterStatus;
 use rrecover_playbook::inventory::{Inventory, Variable};
+use rrecover_state::goal::Goal;
+use rrecover_state::groups::{BROKEN_CONTROL_PLANE, BROKEN_ETCD};
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::{OpenedBackup, WantedCluster};
 use serde_json::Value;
 use std::path::Path;
 
@@ -212,7 +213,7 @@ fn refused(message: String) -> Failure {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rrecover_model::decision::Consent;
+    use rrecover_state::wanted::Consent;
 
     #[test]
     fn yes_alone_does_not_restore_a_copied_database() {

@@ -3,10 +3,11 @@
 use super::diagnosis::{members, quorum, unfinished};
 use super::kubernetes::nodes;
 use super::style::{Style, harmless};
-use rrecover_model::chain::{Cause, Conclusion, Link};
-use rrecover_model::decision::{Diagnosis, MemberVerdict, Severity};
-use rrecover_model::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
-use rrecover_model::status::ClusterStatus;
+use rrecover_diagnosis::chain::{Cause, Conclusion, Link};
+use rrecover_diagnosis::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
+use rrecover_diagnosis::severity::Severity;
+use rrecover_diagnosis::verdict::{Diagnosis, MemberVerdict};
+use rrecover_state::status::ClusterStatus;
 use std::collections::HashSet;
 
 /// Returns the text, which ends with the causes and the next steps. If there are causes, it leaves out what has no

@@ -4,12 +4,11 @@
 use super::style::{Style, harmless};
 use super::summary::some;
 use super::time::of_data;
-use rrecover_model::decision::{
-    Action, DeadMember, Decision, Diagnosis, JoiningMember, MemberVerdict, Restore,
-};
-use rrecover_model::distribution::Topic;
-use rrecover_model::kube::decision::KubeDecision;
-use rrecover_model::quorum::needed;
+use rrecover_decisions::decision::kube::KubeDecision;
+use rrecover_decisions::decision::{Action, DeadMember, Decision, JoiningMember, Restore};
+use rrecover_diagnosis::verdict::{Diagnosis, MemberVerdict};
+use rrecover_state::distribution::Topic;
+use rrecover_state::quorum::needed;
 
 /// The decision as text, with a newline at its end.
 pub fn decision(decision: &Decision, style: Style) -> String {

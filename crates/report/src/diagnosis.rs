@@ -3,8 +3,10 @@
 
 use super::style::{Style, harmless};
 use super::table::table;
-use rrecover_model::decision::{Diagnosis, Finding, MemberVerdict, Quorum, Severity, Verdict};
-use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, Reach, Unit};
+use rrecover_diagnosis::severity::Severity;
+use rrecover_diagnosis::verdict::{Diagnosis, Finding, MemberVerdict, Verdict};
+use rrecover_state::quorum::Quorum;
+use rrecover_state::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, Reach, Unit};
 use std::collections::BTreeSet;
 
 /// The diagnosis as text, with a newline at its end.

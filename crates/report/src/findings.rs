@@ -3,10 +3,12 @@
 use super::conclusion::further_causes;
 use super::diagnosis::with_causes;
 use super::style::Style;
-use rrecover_model::chain::{Cause, Conclusion};
-use rrecover_model::decision::{Diagnosis, Remedy, Severity};
-use rrecover_model::kube_view::KubeDiagnosis;
-use rrecover_model::status::ClusterStatus;
+use rrecover_diagnosis::chain::{Cause, Conclusion};
+use rrecover_diagnosis::kube_view::KubeDiagnosis;
+use rrecover_diagnosis::remedy::Remedy;
+use rrecover_diagnosis::severity::Severity;
+use rrecover_diagnosis::verdict::Diagnosis;
+use rrecover_state::status::ClusterStatus;
 
 /// The parts of a diagnosis.
 pub struct Findings<'a> {
@@ -91,8 +93,8 @@ impl Findings<'_> {
 mod tests {
     use super::*;
     use crate::tests::example_diagnosis;
-    use rrecover_model::kube_view::KubeVerdict;
-    use rrecover_model::status::{DataContent, EtcdHost, HostStatus, MemberView, Reach, Tools};
+    use rrecover_diagnosis::kube_view::KubeVerdict;
+    use rrecover_state::status::{DataContent, EtcdHost, HostStatus, MemberView, Reach, Tools};
 
     fn well() -> Diagnosis {
         Diagnosis { severity: Severity::Ok, ..example_diagnosis() }

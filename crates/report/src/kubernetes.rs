@@ -3,10 +3,10 @@
 use super::diagnosis::{VERSION, marked, only_mixed_versions, telling};
 use super::style::{Style, harmless};
 use super::table::table;
-use rrecover_model::kube::certificates::{Issuer, day};
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
-use rrecover_model::status::{ClusterStatus, HostStatus};
+use rrecover_diagnosis::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
+use rrecover_state::kube::certificates::{Issuer, day};
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::status::{ClusterStatus, HostStatus};
 
 /// The diagnosis of Kubernetes as text, with a newline at its end.
 pub fn kubernetes(diagnosis: &KubeDiagnosis, status: &ClusterStatus, style: Style) -> String {

@@ -2,9 +2,9 @@
 
 use super::style::harmless;
 use super::table;
-use rrecover_model::kube::last_ran::secrets::shown_value;
-use rrecover_model::layout::Layout;
-use rrecover_model::status::ClusterStatus;
+use rrecover_state::kube::last_ran::secrets::shown_value;
+use rrecover_state::layout::Layout;
+use rrecover_state::status::ClusterStatus;
 
 /// A table for each host that has a layout.
 pub fn layouts(status: &ClusterStatus) -> String {

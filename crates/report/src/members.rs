@@ -1,8 +1,9 @@
 //! Describes each host's state before and after a decision.
 
 use super::diagnosis::member;
-use rrecover_model::decision::{Action, Decision, Finding, MemberVerdict};
-use rrecover_model::kube::decision::KubeDecision;
+use rrecover_decisions::decision::kube::KubeDecision;
+use rrecover_decisions::decision::{Action, Decision};
+use rrecover_diagnosis::verdict::{Finding, MemberVerdict};
 
 /// What stands for a member that stays as it is.
 pub const UNCHANGED: &str = "unchanged";

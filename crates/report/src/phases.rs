@@ -1,6 +1,6 @@
 //! Groups the plays of a built-in playbook into phases: numbered stages of the output, such as `3/6 Restore etcd`.
 
-use rrecover_model::decision::Decision;
+use rrecover_decisions::decision::Decision;
 use rrecover_playbook::plan::{Plan, PlannedPlay, PlannedTask, Settled};
 use serde_json::{Value, json};
 

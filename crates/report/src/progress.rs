@@ -7,7 +7,7 @@ use super::style::harmless;
 use super::summary::some;
 use super::{Reporter, Terminal, spoken};
 use rrecover_base::error::Kind;
-use rrecover_model::decision::{Action, Decision};
+use rrecover_decisions::decision::{Action, Decision};
 use rrecover_playbook::event::{Event, HostResult, Status};
 use rrecover_playbook::plan::Plan;
 use std::time::{Duration, Instant};

@@ -7,7 +7,7 @@ use super::style::{Style, harmless};
 use super::table::table;
 use super::time::moment;
 use super::wrap::wrapped;
-use rrecover_model::decision::{Action, Decision};
+use rrecover_decisions::decision::{Action, Decision};
 use rrecover_playbook::plan::Plan;
 
 /// How many lines it may take on a terminal. Two more are left for commands, which get the operator's options.

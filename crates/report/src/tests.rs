@@ -1,10 +1,9 @@
 use super::*;
-use rrecover_model::decision::{
-    Action, DeadMember, Decision, Diagnosis, EtcdDecision, Finding, JoiningMember, MemberVerdict,
-    Quorum, Verdict,
-};
-use rrecover_model::status::{ClusterStatus, HostStatus, Reach};
+use rrecover_decisions::decision::{Action, DeadMember, Decision, EtcdDecision, JoiningMember};
+use rrecover_diagnosis::verdict::{Diagnosis, Finding, MemberVerdict, Verdict};
 use rrecover_playbook::event::{HostResult, Stats, Status, VERSION};
+use rrecover_state::quorum::Quorum;
+use rrecover_state::status::{ClusterStatus, HostStatus, Reach};
 use serde_json::{Value, json};
 use std::io::Write;
 use std::sync::{Arc, Mutex};
@@ -184,7 +183,7 @@ pub(super) fn example_diagnosis() -> Diagnosis {
     };
     Diagnosis {
         verdict: Verdict::DegradedQuorumKept,
-        severity: rrecover_model::decision::Severity::Warning,
+        severity: rrecover_diagnosis::severity::Severity::Warning,
         sentence: "quorum is there, etcd3 is lost".into(),
         quorum: Quorum { voters: 3, needed: 2, healthy: 2, present: true },
         findings: vec![
@@ -239,7 +238,7 @@ pub(crate) fn example_decision() -> Decision {
     };
     Decision {
         repairs: Vec::new(),
-        distribution: rrecover_model::distribution::Distribution::default(),
+        distribution: rrecover_state::distribution::Distribution::default(),
         diagnosis: example_diagnosis(),
         action: Action::Repair,
         etcd,

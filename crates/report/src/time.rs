@@ -1,7 +1,7 @@
 //! Formats timestamps in the operator's time zone.
 
 use jiff::{Timestamp, ZonedDateTime};
-use rrecover_model::status::DataTime;
+use rrecover_state::status::DataTime;
 
 /// A Unix time in this machine's time zone, with its date unless it is today.
 pub(super) fn moment(seconds: i64) -> String {

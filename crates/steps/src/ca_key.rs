@@ -6,10 +6,10 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_clients::file_error;
 use rrecover_clients::signer::saved_file;
-use rrecover_model::kube::ca_key::CaKey;
-use rrecover_model::kube::last_ran::digest;
-use rrecover_model::layout::parent;
 use rrecover_ssh::{Input, files};
+use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::kube::last_ran::digest;
+use rrecover_state::layout::parent;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 

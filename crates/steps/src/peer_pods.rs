@@ -5,8 +5,8 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::kube::adapt::file_name;
-use rrecover_model::kube::translation::Translation;
+use rrecover_state::kube::adapt::file_name;
+use rrecover_state::kube::translation::Translation;
 
 pub(super) struct PeerPods;
 

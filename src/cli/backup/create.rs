@@ -6,19 +6,18 @@ use crate::cli::options::TargetOptions;
 use crate::cli::options::secret::ask_secret;
 use crate::cli::screen::Screen;
 use clap::Args;
-use rrecover_backup::Console;
 use rrecover_backup::settings::{CLUSTER, RECIPIENTS, SIGN_WITH, STORE};
 use rrecover_backup::{
-    Archive, Backup, BackupCreator, BackupError, Manifest, Recipients, Store, Tag, Trusted,
+    Archive, Backup, BackupCreator, BackupError, Console, Manifest, Recipients, Store, Tag, Trusted,
 };
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::mebibytes;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::goal::Goal;
-use rrecover_model::status::ClusterStatus;
 use rrecover_playbook::journal::new_id;
 use rrecover_recovery::Session;
 use rrecover_ssh::private_key;
+use rrecover_state::goal::Goal;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 use russh::keys::PrivateKey;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;

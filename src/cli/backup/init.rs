@@ -11,7 +11,7 @@ use rrecover_backup::settings::{
 use rrecover_backup::{Backup, BackupError, KeyFile, NewKeys, Settings, Store, Trusted};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
-use rrecover_model::env_file::EnvFile;
+use rrecover_state::env_file::EnvFile;
 use std::fs::{DirBuilder, OpenOptions};
 use std::io::Write as _;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};

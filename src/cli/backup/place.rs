@@ -9,9 +9,9 @@ use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rrecover_backup::{ControlPlane, EtcdHosts, Host};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::groups::{CONTROL_PLANE, ETCD};
-use rrecover_model::paths::EtcdPaths;
 use rrecover_recovery::Session;
+use rrecover_state::groups::{CONTROL_PLANE, ETCD};
+use rrecover_state::paths::EtcdPaths;
 use std::sync::Arc;
 
 /// The error for a cluster without Kubernetes.

@@ -10,8 +10,8 @@ use clap::Args;
 use rrecover_backup::{EtcdHosts as _, Host, KeyFile, Part, Point, Verification, check_parts};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::LocalConnection;
+use rrecover_state::paths::EtcdPaths;
 use std::process::ExitCode;
 use std::sync::Arc;
 

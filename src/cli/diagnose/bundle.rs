@@ -7,13 +7,13 @@ use crate::cli::state::Runs;
 use futures_util::future::join_all;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
-use rrecover_model::status::HostStatus;
 use rrecover_monitoring::Bundle;
 use rrecover_playbook::journal::Run;
 use rrecover_recovery::Session;
 use rrecover_recovery::catalog::built_in_text;
 use rrecover_report::Style;
 use rrecover_ssh::{Command, Pool};
+use rrecover_state::status::HostStatus;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -82,8 +82,10 @@ fn log_scripts(
     let mut scripts = Vec::new();
     if let Some(etcd) = &seen.etcd {
         let paths = session.paths(host)?;
-        let found =
-            etcd.layout.as_ref().map_or_else(|| paths.script(host), |it| it.script(&paths, host));
+        let found = etcd.layout.as_ref().map_or_else(
+            || rrecover_shell::for_declared_etcd(&paths, host),
+            |it| rrecover_shell::for_etcd(it, &paths, host),
+        );
         scripts.push(("etcd".to_owned(), found + "\netcd_log 15"));
     }
     if let Some(kube) = seen.kube() {

@@ -4,7 +4,7 @@ use super::Diagnosed;
 use crate::cli::files;
 use clap::Args;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::Severity;
+use rrecover_diagnosis::severity::Severity;
 use rrecover_monitoring::Metrics;
 use std::path::PathBuf;
 

@@ -19,18 +19,20 @@ use futures_util::future::try_join;
 use rrecover_backup::settings::WARNINGS;
 use rrecover_backup::{Settings, Survey, is_wrong_key};
 use rrecover_base::error::{Failure, Kind, Problem};
-use rrecover_model::assess::assess;
-use rrecover_model::chain::{Conclusion, SERVER_START, conclude, is_starting, judge};
-use rrecover_model::decision::{Diagnosis, Remedy, WantedCluster};
-use rrecover_model::distribution::{Distribution, Topic};
-use rrecover_model::kube::server::Datastore;
-use rrecover_model::kube_view::KubeDiagnosis;
-use rrecover_model::status::ClusterStatus;
-use rrecover_model::warning::Warning;
+use rrecover_decisions::assess::assess;
+use rrecover_diagnosis::chain::{Conclusion, SERVER_START, conclude, is_starting, judge};
+use rrecover_diagnosis::kube_view::KubeDiagnosis;
+use rrecover_diagnosis::remedy::Remedy;
+use rrecover_diagnosis::verdict::Diagnosis;
 use rrecover_monitoring as monitoring;
 use rrecover_recovery::{EVENTS, Session};
 use rrecover_report::{Findings, disagreements, layouts};
 use rrecover_ssh::Pool;
+use rrecover_state::distribution::{Distribution, Topic};
+use rrecover_state::kube::server::Datastore;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
+use rrecover_state::warning::Warning;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -176,7 +178,10 @@ async fn add_backup(
 ) -> Result<(), Failure> {
     let files = async {
         let source = keys.repair_source(&session.sources, screen).await?;
-        source.files(status.lacks_programs()).await.map(|(files, _)| (files, source))
+        source
+            .files(rrecover_diagnosis::chain::lacks_programs(status))
+            .await
+            .map(|(files, _)| (files, source))
     };
     match files.await {
         Ok((files, source)) => {

@@ -1,11 +1,13 @@
 //! Judges the probes that `tools/sites.py` recorded on healthy clusters, each configured as some of the lab's sites.
 
 use super::sweep_tests::wanted_by;
-use rrecover_model::chain::judge;
-use rrecover_model::decision::{Action, Severity, WantedCluster};
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::status::ClusterStatus;
-use rrecover_model::{assess, decide};
+use rrecover_decisions::decision::Action;
+use rrecover_decisions::{assess, decide};
+use rrecover_diagnosis::chain::judge;
+use rrecover_diagnosis::severity::Severity;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 
 #[derive(serde::Deserialize)]
 struct Recording {

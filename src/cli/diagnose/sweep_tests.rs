@@ -3,14 +3,15 @@
 
 use super::repair_tests::Scene;
 use indexmap::IndexMap;
+use rrecover_decisions::decision::Action;
+use rrecover_decisions::{assess, decide};
+use rrecover_diagnosis::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
+use rrecover_diagnosis::severity::Severity;
 use rrecover_inventory::wanted::wanted;
-use rrecover_model::chain::{Conclusion, conclude, is_starting, is_stuck, judge};
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{Action, Severity, WantedCluster};
-use rrecover_model::status::{ClusterStatus, StoredMoment};
-use rrecover_model::{assess, decide};
 use rrecover_playbook::inventory::{Inventory, Sources};
 use rrecover_report::{Findings, Style, wrapped};
+use rrecover_state::status::{ClusterStatus, StoredMoment};
+use rrecover_state::wanted::{Consent, WantedCluster};
 use serde::Deserialize;
 use std::fmt::Write as _;
 use std::io::Read as _;

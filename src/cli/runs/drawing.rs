@@ -1,10 +1,11 @@
 //! Computes the data for a report's diagrams: the members before and after, and the timeline.
 
 use super::progress::{Outage, Progress, Span};
-use rrecover_model::decision::{Action, Decision, Finding, MemberVerdict};
-use rrecover_model::quorum::needed;
+use rrecover_decisions::decision::{Action, Decision};
+use rrecover_diagnosis::verdict::{Finding, MemberVerdict};
 use rrecover_playbook::journal::TaskNames;
 use rrecover_report::members::{UNCHANGED, rows};
+use rrecover_state::quorum::needed;
 use serde_json::{Value, json};
 use std::f64::consts::TAU;
 

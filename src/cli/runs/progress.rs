@@ -2,7 +2,7 @@
 
 use indexmap::IndexMap;
 use jiff::Timestamp;
-use rrecover_model::decision::{Action, Decision};
+use rrecover_decisions::decision::{Action, Decision};
 use rrecover_playbook::event::Status;
 use rrecover_playbook::journal::{Line, Record, Step, TaskNames};
 use std::collections::HashMap;
@@ -135,14 +135,15 @@ impl Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rrecover_model::decision::{EtcdDecision, WantedCluster};
-    use rrecover_model::status::ClusterStatus;
+    use rrecover_decisions::decision::EtcdDecision;
     use rrecover_playbook::journal::Run;
+    use rrecover_state::status::ClusterStatus;
+    use rrecover_state::wanted::WantedCluster;
     use serde_json::{Value, json};
 
     fn restore() -> Decision {
         let diagnosis =
-            rrecover_model::assess(&WantedCluster::default(), &ClusterStatus::default());
+            rrecover_decisions::assess(&WantedCluster::default(), &ClusterStatus::default());
         let decision = json!({"diagnosis": diagnosis, "action": Action::Restore, "etcd": EtcdDecision::default(), "warnings": [], "confirm": []});
         serde_json::from_value(decision).unwrap()
     }

@@ -5,7 +5,7 @@ use super::timeline::{AT_ONCE, Timeline, taken};
 use crate::{Backup, BackupError, Store};
 use futures_util::{StreamExt as _, stream};
 use rrecover_base::units::exact_time;
-use rrecover_model::status::StoredMoment;
+use rrecover_state::status::StoredMoment;
 use std::fmt;
 
 /// What a timeline covers. Times are milliseconds since 1970.

@@ -7,11 +7,11 @@ use rrecover_base::error::Failure;
 use rrecover_base::quote;
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_etcd_api::Client;
-use rrecover_model::layout::ETCD_BINARIES;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_probe::relay::{self, Piped};
 use rrecover_probe::with_causes;
 use rrecover_ssh::Command;
+use rrecover_state::layout::ETCD_BINARIES;
+use rrecover_state::paths::EtcdPaths;
 use std::error::Error;
 use std::path::Path;
 use tokio::time::timeout;
@@ -45,11 +45,12 @@ impl Scratch {
             let minor = quote(version.rsplit_once('.').map_or(version, |(minor, _)| minor));
             // The database grows, and etcd keeps up to six segments of its log. The disk may be that of a member.
             let (kilobytes, seconds) = (bytes * 3 / 1024 + (512 << 10), LIFETIME.as_secs());
-            let script = host.layout(paths).await?.script(paths, host.connection.host())
-                + &format!(
-                    "\nfiles='{names}' kilobytes={kilobytes} minor={minor} seconds={seconds}\n"
-                )
-                + &[SCRATCH_ETCD, PREPARE, include_str!("remote.sh")].concat();
+            let script =
+                rrecover_shell::for_etcd(&host.layout(paths).await?, paths, host.connection.host())
+                    + &format!(
+                        "\nfiles='{names}' kilobytes={kilobytes} minor={minor} seconds={seconds}\n"
+                    )
+                    + &[SCRATCH_ETCD, PREPARE, include_str!("remote.sh")].concat();
             let command = Command::new(script).run_as(host.run_as.clone()).deadline(LIFETIME);
             let mut script = Piped::start(&host.connection, command)?;
             for (_, path) in &files {

@@ -12,7 +12,7 @@ use futures_util::StreamExt as _;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::units::exact_time;
 use rrecover_etcd_api::{Client, RangeRequest, RequestOp};
-use rrecover_model::version::Version;
+use rrecover_state::version::Version;
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, HashSet};
 use std::path::Path;

@@ -2,9 +2,9 @@
 
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_etcd_api::{Client, RangeRequest};
-use rrecover_model::script::CA;
-use rrecover_model::version::Version;
 use rrecover_probe::relay::Piped;
+use rrecover_shell::CA;
+use rrecover_state::version::Version;
 use std::fs::File;
 use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
@@ -61,14 +61,8 @@ impl Scratch {
         let starting = async {
             let mut shell = shell(
                 directory,
-                &[
-                    rrecover_model::script::PREAMBLE,
-                    CA,
-                    SCRATCH_ETCD,
-                    PREPARE,
-                    include_str!("scratch.sh"),
-                ]
-                .concat(),
+                &[rrecover_shell::PREAMBLE, CA, SCRATCH_ETCD, PREPARE, include_str!("scratch.sh")]
+                    .concat(),
             );
             shell.env("snapshot", snapshot).env("seconds", LIFETIME.as_secs().to_string());
             let script =

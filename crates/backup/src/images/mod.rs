@@ -12,10 +12,10 @@ use bytes::Bytes;
 use rrecover_base::quote;
 use rrecover_clients::IMAGES;
 use rrecover_clients::images::{Images, Obstacle, reason};
-use rrecover_model::kube::facts::PodManifest;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::script::variables;
+use rrecover_shell::variables;
 use rrecover_ssh::Command;
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::layout::KubeLayout;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
@@ -44,7 +44,7 @@ pub(super) struct Export<'a> {
 impl<'a> Export<'a> {
     /// Lists the images of the host's containers and static pods, and fetches the layers that containerd has discarded.
     pub(super) async fn prepare(host: &'a Host, layout: &KubeLayout) -> Result<Self, String> {
-        let script = layout.script() + "client=\n" + IMAGES;
+        let script = rrecover_shell::for_kubernetes(&layout) + "client=\n" + IMAGES;
         Self::with(host, script, layout.pods.iter().any(is_of_kubeadm)).await
     }
 

@@ -26,11 +26,11 @@ use super::{Host, Twin, TwinError};
 use read::{Take, answers};
 use rrecover_base::quote;
 use rrecover_clients::kubectl::CLIENT;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::paths::EtcdPaths;
 use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
@@ -134,7 +134,8 @@ impl Living<'_> {
         let layout = self.host.kube_layout(self.etcd, self.kube).await;
         let layout = layout
             .unwrap_or_else(|_| Box::new(KubeLayout::declared(self.kube, &self.etcd.bin_dir)));
-        let settings = format!("{}limit={}\n", layout.script(), DEADLINE.as_secs());
+        let settings =
+            format!("{}limit={}\n", rrecover_shell::for_kubernetes(&layout), DEADLINE.as_secs());
         let inside = quote(&format!("{settings}{CLIENT}{script}"));
         let command = Command::new(format!("exec unshare --mount --pid --fork sh -c {inside}"))
             .run_as(self.host.run_as.clone())

@@ -7,10 +7,10 @@ use crate::{
     Replay, Store, Temporary, Trusted, manifest_in, opened,
 };
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::OpenedBackup;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::Pool;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::wanted::OpenedBackup;
 use std::path::{Path, PathBuf};
 use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
 

@@ -15,15 +15,15 @@ use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
 use rrecover_base::quote;
 use rrecover_clients::SCRATCH_ETCD;
-use rrecover_model::distribution::kubespray::defaults;
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::layout::{KubeLayout, Layout};
-use rrecover_model::paths::EtcdPaths;
-use rrecover_model::script::{CA, IMAGE, PREAMBLE, variables};
 use rrecover_probe::relay::Piped;
 use rrecover_probe::server_layout;
+use rrecover_shell::{CA, IMAGE, PREAMBLE, variables};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
+use rrecover_state::distribution::kubespray::defaults;
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::layout::{KubeLayout, Layout};
+use rrecover_state::paths::EtcdPaths;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::unix::pipe::Sender;
@@ -103,7 +103,7 @@ impl Twin {
             .kube_layout(etcd, kube)
             .await
             .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
-        let preamble = layout.script();
+        let preamble = rrecover_shell::for_kubernetes(&layout);
         let (etcd_bytes, binaries): (_, Box<dyn AsyncRead + Send + Unpin>) = match borrowed {
             Some(borrowed) => {
                 let cut = |error: std::io::Error| TwinError::Cut(error.to_string());
@@ -232,8 +232,11 @@ fn script(
         ("server_image", server.image.clone()),
         ("server_version", server.version().unwrap_or_default().to_owned()),
     ];
-    Layout { kubernetes: Some(kube), ..Layout::declared(etcd) }.script(etcd, host)
-        + &variables(&of_pod)
+    rrecover_shell::for_etcd(
+        &Layout { kubernetes: Some(kube), ..Layout::declared(etcd) },
+        etcd,
+        host,
+    ) + &variables(&of_pod)
         + &settings(etcd_bytes, material, "")
         + HOST
         + START

@@ -1,9 +1,9 @@
 //! Tests the sandbox with a real etcd and stand-ins for Kubernetes; `tests/kubernetes/sandbox.rs` uses the real thing.
 
 use super::{BorrowedEtcd, Host, Material, Twin};
-use rrecover_model::kube::paths::KubePaths;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::{Input, LocalConnection, Sink};
+use rrecover_state::kube::paths::KubePaths;
+use rrecover_state::paths::EtcdPaths;
 use rrecover_testing::etcd::Cluster;
 use rrecover_testing::{newest_etcd, write_script};
 use std::os::unix::fs::{PermissionsExt as _, symlink};

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::ca_keys::Authorities;
-use rrecover_model::kube::ca_key::{Authority, CaKey};
+use rrecover_state::kube::ca_key::{Authority, CaKey};
 
 const MAKE: &str = "mkdir pki; openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=etcd-ca \
     -keyout pki/ca.key -out pki/ca.crt; tar -cf with.tar pki; tar -cf without.tar pki/ca.crt";

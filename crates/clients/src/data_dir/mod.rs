@@ -1,8 +1,8 @@
 //! Provides shell functions for etcd's data directory and the directories that a run creates next to it.
 
 use super::{RELABEL, SYNC_DISKS};
-use rrecover_model::status::{WORKING_DIRECTORIES, beside_data};
 use rrecover_playbook::modules::{Context, ModuleError};
+use rrecover_state::status::{WORKING_DIRECTORIES, beside_data};
 use serde_json::Value;
 
 /// Shell functions that find and stop the etcd that uses `$data_dir`.

@@ -7,14 +7,14 @@ pub use exit_watch::ExitWatch;
 pub use view::{View, has_peer, label};
 
 use rrecover_base::quote;
-use rrecover_model::layout::Layout;
-use rrecover_model::paths::{Deployment, EtcdPaths, env_file};
-use rrecover_model::status::Member;
 use rrecover_playbook::modules::host_script::{HostScript, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::etcd_json::{self, JsonError, MemberList};
 use rrecover_probe::{self as probe};
 use rrecover_ssh::Output;
+use rrecover_state::layout::Layout;
+use rrecover_state::paths::{Deployment, EtcdPaths, env_file};
+use rrecover_state::status::Member;
 use serde_json::Value;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -97,7 +97,8 @@ pub fn script_of(
     context: &Context,
     args: &Args,
 ) -> Result<HostScript, ModuleError> {
-    let script = layout.script(&paths(context, args)?, context.connection.host());
+    let script =
+        rrecover_shell::for_etcd(&layout, &paths(context, args)?, context.connection.host());
     // A check writes nothing, not even a copy of the binaries in etcd's image.
     let supply = if context.check { "" } else { "supply_programs" };
     Ok(HostScript::default().then(&script).then(supply))

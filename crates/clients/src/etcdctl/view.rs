@@ -1,8 +1,8 @@
 //! Evaluates the health of all members from one probe of their client URLs.
 
-use rrecover_model::quorum::{MAX_LAG, needed};
-use rrecover_model::status::{Alarm, Member, MemberView};
 use rrecover_probe::etcd_json::{self, JsonError, MemberList};
+use rrecover_state::quorum::{MAX_LAG, needed};
+use rrecover_state::status::{Alarm, Member, MemberView};
 use std::collections::BTreeSet;
 
 /// The member list, with the status that each member reported.

@@ -18,12 +18,13 @@ use crate::etcdctl;
 use crate::kube_layout::kube_script;
 use jiff::Timestamp;
 use rrecover_base::quote;
-use rrecover_model::distribution::{Distribution, shell};
 use rrecover_playbook::modules::args::wrong;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
 use rrecover_probe::{REQUEST, server_layout};
+use rrecover_shell::adapt;
 use rrecover_ssh::{Input, Output};
+use rrecover_state::distribution::Distribution;
 use serde_json::Value;
 use std::time::Duration;
 
@@ -85,7 +86,7 @@ impl<'a> Kubectl<'a> {
     /// Returns a script in which `body` can call the shell function `client`. Each call may take `limit`.
     pub fn with_client(&self, body: &str, limit: Duration) -> HostScript {
         let script = self.client.clone().set("limit", &limit.as_secs().to_string());
-        script.then(&shell::kubernetes()).then(ADAPT).then(CLIENT).then(body)
+        script.then(&adapt::kubernetes()).then(ADAPT).then(CLIENT).then(body)
     }
 
     /// Runs a script that can call `client`. Each call may take `limit`.

@@ -11,12 +11,12 @@ pub use certificate::{Certificate, ip_address};
 pub use saved::saved_file;
 
 use indexmap::IndexMap;
-use rrecover_model::kube::ca_key::CaKey;
-use rrecover_model::layout::parent;
-use rrecover_model::script::CA;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Context, ModuleError};
+use rrecover_shell::CA;
 use rrecover_ssh::{Input, LocalConnection};
+use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::layout::parent;
 use std::fs::Permissions;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Tests the signer with the real scripts and a real openssl.
 
 use super::{Certificate, Signer};
-use rrecover_model::kube::ca_key::CaKey;
 use rrecover_playbook::modules::Args;
+use rrecover_state::kube::ca_key::CaKey;
 use rrecover_testing::etcd::context;
 use serde_json::json;
 use std::path::Path;

@@ -4,8 +4,8 @@
 
 use super::{Lookup, Members, WantedHost, address_of, text_of, truth, url_at, wanted};
 use rrecover_base::error::Problem;
-use rrecover_model::paths::env_file;
 use rrecover_playbook::inventory::{Inventory, Variable, Variables};
+use rrecover_state::paths::env_file;
 use serde_json::{Map, Value, json};
 
 const CLIENT_PORT: u16 = 2383;

@@ -2,9 +2,10 @@
 
 use super::{Lookup, names, renew_before, truth};
 use rrecover_base::error::Problem;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::distribution::Topic;
-use rrecover_model::goal::{self, Goal, Removal};
+use rrecover_state::distribution::Topic;
+use rrecover_state::goal;
+use rrecover_state::goal::{Goal, Removal};
+use rrecover_state::wanted::WantedCluster;
 use serde_json::Value;
 
 /// Returns the goal of a playbook with `decide: NAME`, reading any variables that the goal needs.

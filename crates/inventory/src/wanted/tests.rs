@@ -1,6 +1,6 @@
 use super::*;
-use rrecover_model::goal::Goal;
 use rrecover_playbook::inventory::Sources;
+use rrecover_state::goal::Goal;
 
 /// What an inventory wants of etcd: `host name peer-URL`, with `!` in front where it is declared broken.
 fn of(text: &str) -> Result<Vec<String>, Problem> {
@@ -46,7 +46,7 @@ fn every_name_of_a_decision_has_its_goal_and_no_other_name_recovers() {
     let host = |name: &str| WantedHost { host: name.to_owned(), ..WantedHost::default() };
     let wanted = WantedCluster { hosts: vec![host("n1"), host("n2")], ..WantedCluster::default() };
     let lookup = |_: &str, name: &str| Ok((name == "node").then(|| Value::from("n2")));
-    for name in rrecover_model::goal::NAMES {
+    for name in rrecover_state::goal::NAMES {
         let goal = super::goal(name, &wanted, &lookup).unwrap();
         assert_eq!(goal == Goal::Recover, name == "recover-control-plane", "{name}");
     }

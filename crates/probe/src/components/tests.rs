@@ -4,7 +4,7 @@ use super::*;
 use crate::objects::{self, API_SERVICES, KUBE_PROXY, LEASES, NODES, SYSTEM};
 use crate::{ProbeLimits, script};
 use rrecover_base::quote;
-use rrecover_model::script::variables;
+use rrecover_shell::variables;
 use serde_json::json;
 
 const PODS: &str = "/api/v1/namespaces/s/pods?pretty=true&labelSelector=a=b";

@@ -2,8 +2,8 @@
 
 use super::number::{signed, unsigned};
 use super::{JsonError, answer, answers, parse_go_duration};
-use rrecover_model::status::{Alarm, Member, MemberView};
-use rrecover_model::url::local_last;
+use rrecover_state::status::{Alarm, Member, MemberView};
+use rrecover_state::url::local_last;
 use serde::Deserialize;
 use serde::de::{Deserializer, Error};
 use std::time::Duration;

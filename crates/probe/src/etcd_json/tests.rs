@@ -1,5 +1,5 @@
 use super::*;
-use rrecover_model::status::Alarm;
+use rrecover_state::status::Alarm;
 
 const MEMBERS: &str = r#"{"header":{"cluster_id":7271353197286862742,"member_id":1817024846777882939,"raft_term":2},
 "members":[

@@ -10,17 +10,16 @@ use super::consent::{ended, needs_a_yes, refused, same_way};
 use super::guarded::{Guarded, guarded};
 use super::run::RunOptions;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::chain::{Before, Transaction, is_settling};
-use rrecover_model::decide::{CONTROLLERS, confirmed_off, decide, run_of_restore};
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{
-    Action, DeadMember, Decision, Refusal, Verification, WantedCluster,
-};
-use rrecover_model::departure::Departure;
-use rrecover_model::goal::Goal;
-use rrecover_model::guard::Guard;
-use rrecover_model::judge::{Judge, NodeLeases};
-use rrecover_model::status::{ClusterStatus, EtcdHost, RunState};
+use rrecover_decisions::before::Before;
+use rrecover_decisions::decide::{CONTROLLERS, confirmed_off, decide, run_of_restore};
+use rrecover_decisions::decision::{Action, DeadMember, Decision, Refusal, Verification};
+use rrecover_decisions::guard::Guard;
+use rrecover_decisions::judge::{Judge, NodeLeases};
+use rrecover_diagnosis::chain::{Transaction, is_settling};
+use rrecover_state::departure::Departure;
+use rrecover_state::goal::Goal;
+use rrecover_state::status::{ClusterStatus, EtcdHost, RunState};
+use rrecover_state::wanted::{Consent, WantedCluster};
 
 /// The maximum number of rounds. The worst case is: start members, start members with older data, recover, retry, and
 /// add the hosts that are left.

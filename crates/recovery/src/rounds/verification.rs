@@ -4,15 +4,16 @@ use super::{Environment, Rounds};
 use crate::node_leases::silent_nodes;
 use crate::observe::hashes_postponed;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::chain::is_stuck;
-use rrecover_model::decide::decide;
-use rrecover_model::decision::{Action, Decision, Verification, WantedCluster};
-use rrecover_model::departure::Departure;
-use rrecover_model::guard::Guard;
-use rrecover_model::judge::{NodeLeases, left_out};
-use rrecover_model::served::other_than_etcd;
-use rrecover_model::status::ClusterStatus;
-use rrecover_model::verify;
+use rrecover_decisions::decide::decide;
+use rrecover_decisions::decision::{Action, Decision, Verification};
+use rrecover_decisions::guard::Guard;
+use rrecover_decisions::judge::{NodeLeases, left_out};
+use rrecover_decisions::verify;
+use rrecover_diagnosis::chain::is_stuck;
+use rrecover_state::departure::Departure;
+use rrecover_state::served::other_than_etcd;
+use rrecover_state::status::ClusterStatus;
+use rrecover_state::wanted::WantedCluster;
 
 impl<E: Environment> Rounds<'_, E> {
     /// Ends a run that has nothing left to do, after waiting for the cluster to settle if necessary. Returns

@@ -5,10 +5,11 @@ use crate::consent::ended;
 use crate::run::Run;
 use rrecover_backup::{Api, BorrowedEtcd, Host, Inventory, Material, Temporary, Twin};
 use rrecover_base::error::Failure;
+use rrecover_decisions::decision::{Decision, SalvagePlan};
 use rrecover_formats::sqlite;
-use rrecover_model::decision::{Decision, REPAIR, SalvagePlan};
 use rrecover_playbook::plan::Plan;
 use rrecover_ssh::Pool;
+use rrecover_state::repair::REPAIR;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
 
@@ -76,7 +77,11 @@ impl Run {
         let host =
             Host { connection: pool.connect(name).await.map_err(text)?, run_as: pool.run_as(name) };
         let conventions = decision.distribution.conventions();
-        let server = conventions.server.as_ref().map(|it| it.unit).zip(conventions.shell.salvage);
+        let server = conventions
+            .server
+            .as_ref()
+            .map(|it| it.unit)
+            .zip(rrecover_shell::Scripts::of(decision.distribution).salvage);
         let directory = Temporary::new().map_err(|failure| failure.message)?;
         let mut path = PathBuf::from(&salvage.salvaged.snapshot.path);
         if server.is_some() {

@@ -3,10 +3,10 @@
 use rrecover_backup::Console;
 use rrecover_base::quote;
 use rrecover_formats::sqlite;
-use rrecover_model::script::{PREAMBLE, variables};
-use rrecover_model::status::{DataContent, EtcdHost};
 use rrecover_probe::save_output;
+use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Command, Connection, RunAs, files};
+use rrecover_state::status::{DataContent, EtcdHost};
 use rrecover_steps::FINGERPRINT;
 use std::fs::File;
 use std::io::{self, Seek as _, SeekFrom, Write};

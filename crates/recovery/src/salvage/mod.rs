@@ -11,19 +11,20 @@ mod stopped;
 pub use self::stopped::logged_members;
 pub(crate) use self::stopped::write_snapshot;
 
-use self::copy::Files;
 use super::session::Session;
+use copy::Files;
 use rrecover_backup::{RepairSource, Temporary};
 use rrecover_base::units::mebibytes;
-use rrecover_model::decision::{RepairAction, WantedCluster};
-use rrecover_model::kube::server::{Datastore, ServerFacts};
-use rrecover_model::paths::Deployment;
-use rrecover_model::quorum::needed;
-use rrecover_model::status::{
-    ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Salvage, Unit,
-};
 use rrecover_probe::{ProbeLimits, blames_data};
 use rrecover_ssh::Pool;
+use rrecover_state::kube::server::{Datastore, ServerFacts};
+use rrecover_state::paths::Deployment;
+use rrecover_state::quorum::needed;
+use rrecover_state::repair::RepairAction;
+use rrecover_state::status::{
+    ClusterStatus, DataContent, EtcdHost, HostStatus, LeftoverKind, LogSign, Salvage, Unit,
+};
+use rrecover_state::wanted::WantedCluster;
 use std::sync::{Arc, PoisonError};
 
 /// A server's etcd usually answers within so many seconds of its start.

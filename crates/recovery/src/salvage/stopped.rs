@@ -2,9 +2,9 @@
 
 use super::copy::{Copier, Files};
 use rrecover_backup::{Console, Temporary};
-use rrecover_model::status::{EtcdHost, Member};
 use rrecover_salvage::{Error, Options, etcd};
 use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::status::{EtcdHost, Member};
 use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! Parses the URL of the shared state: `etcd[s]://HOST[:PORT][,HOST[:PORT]…][/NAME]`.
 
-use rrecover_model::distribution::kubespray::defaults::ETCD_CLIENT_PORT;
+use rrecover_state::distribution::kubespray::defaults::ETCD_CLIENT_PORT;
 use tonic::codegen::http::uri::Authority;
 
 /// The endpoints of an etcd cluster, and a key prefix in it.

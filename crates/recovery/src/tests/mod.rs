@@ -12,7 +12,7 @@ use case::{Case, recover};
 use cluster::Cluster;
 use operator::QUESTION;
 use rrecover_base::error::Kind;
-use rrecover_model::decision::WantedHost;
+use rrecover_state::wanted::WantedHost;
 use std::path::Path;
 
 const YES: Option<Answer> = Some(Answer::Yes);

@@ -2,7 +2,8 @@
 
 use crate::{Answer, Operator};
 use async_trait::async_trait;
-use rrecover_model::decision::{Decision, Diagnosis};
+use rrecover_decisions::decision::Decision;
+use rrecover_diagnosis::verdict::Diagnosis;
 use rrecover_playbook::event::Event;
 use rrecover_playbook::exec::EventSink;
 use rrecover_playbook::plan::Plan;

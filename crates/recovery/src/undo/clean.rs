@@ -12,12 +12,12 @@ use crate::session::Session;
 use futures_util::future::join_all;
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::quote;
+use rrecover_decisions::assess;
+use rrecover_diagnosis::verdict::Verdict;
 use rrecover_inventory::wanted;
-use rrecover_model::assess;
-use rrecover_model::decision::Verdict;
-use rrecover_model::status::RunState;
 use rrecover_playbook::exec::lock::{Holder, Lock};
 use rrecover_ssh::{Command, Pool, RunAs};
+use rrecover_state::status::RunState;
 use std::sync::Arc;
 
 /// The data and files that runs have kept on a cluster's hosts, and which of them may be removed.

@@ -3,10 +3,10 @@
 use super::history::{Change, Operation};
 use super::{Preparation, Prepared, Undo, refused};
 use rrecover_base::error::Failure;
-use rrecover_model::decision::RepairAction;
-use rrecover_model::script::variables;
 use rrecover_playbook::playbook;
 use rrecover_probe::save_output;
+use rrecover_shell::variables;
+use rrecover_state::repair::RepairAction;
 use tempfile::NamedTempFile;
 
 /// Prints the first database that the `runs` have kept, as a `tar` file.

@@ -7,9 +7,9 @@ use super::kept::{COPYING, ItemKind, Kept, LISTING, as_root};
 use crate::session::Session;
 use futures_util::future::join_all;
 use rrecover_base::quote;
-use rrecover_model::departure::Departure;
-use rrecover_model::kube::ca_key::CaKey;
 use rrecover_ssh::{Command, Pool};
+use rrecover_state::departure::Departure;
+use rrecover_state::kube::ca_key::CaKey;
 use std::collections::HashSet;
 
 /// Erases the departed hosts, and returns a line for the operator about each.

@@ -7,9 +7,9 @@ use crate::changed_hosts::{ChangedHost, note_health, variable};
 use futures_util::future::join_all;
 use indexmap::IndexSet;
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::{HostRepair, RepairAction};
 use rrecover_playbook::playbook;
 use rrecover_ssh::{Command, Output, files};
+use rrecover_state::repair::{HostRepair, RepairAction};
 use rrecover_steps::kept_files_that_differ;
 use serde_json::json;
 

@@ -4,10 +4,12 @@
 
 use indexmap::IndexSet;
 use rrecover_base::error::Kind;
-use rrecover_model::decision::{Action, Decision, HostRepair, SalvagePlan, SnapshotFile};
-use rrecover_model::distribution::Distribution;
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decision::{Action, Decision, SalvagePlan};
 use rrecover_playbook::event::Status;
 use rrecover_playbook::journal::{Invocation, Record, Run, State, Step, StepState};
+use rrecover_state::distribution::Distribution;
+use rrecover_state::repair::HostRepair;
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 

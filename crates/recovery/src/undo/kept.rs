@@ -5,10 +5,10 @@ use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::error::Problem;
 use rrecover_base::quote;
-use rrecover_model::layout::Layout;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_probe as probe;
 use rrecover_ssh::{Command, Output, Pool, RunAs, files};
+use rrecover_state::layout::Layout;
+use rrecover_state::paths::EtcdPaths;
 use std::time::Duration;
 
 /// The deadline for listing a host's items. `du` may have to read large directories from a busy disk.
@@ -109,7 +109,8 @@ impl Kept {
             let paths = session.paths(host)?;
             listings.push(async move {
                 let layout = layout(pool, host, &paths).await?;
-                let (on_host, data) = (layout.script(&paths, host), quote(&layout.data_dir));
+                let (on_host, data) =
+                    (rrecover_shell::for_etcd(&layout, &paths, host), quote(&layout.data_dir));
                 let script = format!("{on_host}data={data}\n{}", include_str!("kept.sh"));
                 as_root(pool, host, Command::new(script).deadline(LISTING)).await
             });

@@ -29,7 +29,7 @@ use super::session::Session;
 use super::shared::SharedState;
 use history::{Change, Operation, UNDO};
 use rrecover_base::error::{Failure, Kind};
-use rrecover_model::decision::Decision;
+use rrecover_decisions::decision::Decision;
 use rrecover_playbook::event::Event;
 use rrecover_playbook::journal::{self, Invocation};
 use rrecover_playbook::playbook::{Means, Playbook};

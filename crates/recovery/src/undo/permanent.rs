@@ -3,9 +3,9 @@
 use super::history::{Change, Operation};
 use super::refused;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::{Action, Decision};
-use rrecover_model::distribution::Topic;
-use rrecover_model::kube::decision::KubeDecision;
+use rrecover_decisions::decision::kube::KubeDecision;
+use rrecover_decisions::decision::{Action, Decision};
+use rrecover_state::distribution::Topic;
 
 /// Returns the refusal that explains why an operation cannot be undone; `None` if it can be undone.
 pub(super) fn refusal(operation: &Operation) -> Option<Failure> {

@@ -4,7 +4,7 @@ use super::history::Operation;
 use super::kept::{ItemKind, Kept};
 use super::{Preparation, Prepared, Undo, refused};
 use rrecover_base::error::Failure;
-use rrecover_model::decision::SalvagePlan;
+use rrecover_decisions::decision::SalvagePlan;
 use rrecover_playbook::playbook;
 use serde_json::{Map, json};
 

@@ -20,7 +20,7 @@ fn decision(action: &str, verdicts: [&str; 3], etcd: &Value) -> Value {
         })
     };
     let findings: Vec<Value> = (1..).zip(verdicts).map(finding).collect();
-    let mut details = json!(rrecover_model::decision::EtcdDecision::default());
+    let mut details = json!(rrecover_decisions::decision::EtcdDecision::default());
     details.as_object_mut().unwrap().extend(etcd.as_object().unwrap().clone());
     let quorum = json!({ "voters": 3, "needed": 2, "healthy": 3, "present": true });
     json!({
@@ -31,7 +31,8 @@ fn decision(action: &str, verdicts: [&str; 3], etcd: &Value) -> Value {
 
 /// A rollback to the snapshot with this digest.
 fn rollback(digest: &str, verdicts: [&str; 3]) -> Value {
-    use rrecover_model::decision::{Restore, SnapshotFile};
+    use rrecover_base::etcd_data::SnapshotFile;
+    use rrecover_decisions::decision::Restore;
     let snapshot = Some(SnapshotFile { sha256: digest.to_owned(), ..SnapshotFile::default() });
     decision("restore", verdicts, &json!({ "restore": Restore { snapshot, ..Restore::default() } }))
 }

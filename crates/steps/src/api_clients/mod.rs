@@ -6,10 +6,10 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_model::kube::edge::Stage;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::url::host_of;
 use rrecover_probe::try_as_kubelet;
+use rrecover_state::kube::edge::Stage;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::url::host_of;
 use std::net::IpAddr;
 
 pub(super) struct ApiClients;

@@ -4,8 +4,8 @@ use super::Host;
 use crate::{ModuleError, Outcome};
 use rrecover_clients::RELABEL;
 use rrecover_clients::signer::{Certificate, PEM, Signer};
-use rrecover_model::url::host_of;
 use rrecover_ssh::Input;
+use rrecover_state::url::host_of;
 
 /// Replaces the first certificate in `$file` with standard input, and keeps the old file.
 const REPLACE: &str = r#"set -eu

@@ -6,11 +6,11 @@ use crate::peer_copy::read;
 use crate::{Context, ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::kube::keepalived::{
+use rrecover_ssh::Input;
+use rrecover_state::kube::keepalived::{
     election, on_own_interface, with_peers, without_instances_of,
 };
-use rrecover_model::layout::KubeLayout;
-use rrecover_ssh::Input;
+use rrecover_state::layout::KubeLayout;
 use std::net::IpAddr;
 use std::time::Duration;
 

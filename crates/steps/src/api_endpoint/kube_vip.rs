@@ -4,7 +4,7 @@ use super::Host;
 use crate::ModuleError;
 use crate::peer_copy::{look, read, write};
 use rrecover_clients::kubectl::POLL;
-use rrecover_model::kube::endpoint::{kube_vip_address, kube_vip_on_own_interface};
+use rrecover_state::kube::endpoint::{kube_vip_address, kube_vip_on_own_interface};
 use std::time::Duration;
 use tokio::time::Instant;
 

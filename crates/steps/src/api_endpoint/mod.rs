@@ -12,9 +12,9 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_model::kube::endpoint::{is_pod_of, kube_vip_address};
-use rrecover_model::layout::KubeLayout;
 use rrecover_probe::ENDPOINT;
+use rrecover_state::kube::endpoint::{is_pod_of, kube_vip_address};
+use rrecover_state::layout::KubeLayout;
 
 pub(super) struct ApiEndpoint;
 

@@ -7,8 +7,8 @@ use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kube_layout::kube_layout;
 use rrecover_clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
-use rrecover_model::url::is_local;
 use rrecover_ssh::Input;
+use rrecover_state::url::is_local;
 use serde_json::{Map, Value, json};
 
 /// Seconds to wait for the proxy to start. Its image may have to be pulled first.

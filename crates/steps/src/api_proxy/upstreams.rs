@@ -1,7 +1,7 @@
 //! Edits the list of API servers in a proxy's configuration, line by line.
 
-use rrecover_model::upstreams::lists_with;
-use rrecover_model::url::host_of;
+use rrecover_state::upstreams::lists_with;
+use rrecover_state::url::host_of;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Proxy {

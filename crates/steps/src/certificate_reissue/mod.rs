@@ -13,8 +13,8 @@ use indexmap::IndexMap;
 use rrecover_clients::RELABEL;
 pub(crate) use rrecover_clients::signer::Certificates;
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
-use rrecover_model::kube::ca_key::CaKey;
 use rrecover_ssh::Input;
+use rrecover_state::kube::ca_key::CaKey;
 
 pub(super) struct CertificateRenewal;
 

@@ -8,8 +8,8 @@ use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::{data_dir, etcdctl};
-use rrecover_model::distribution::Distribution;
-use rrecover_model::script::PREAMBLE;
+use rrecover_shell::PREAMBLE;
+use rrecover_state::distribution::Distribution;
 
 pub(super) struct EmbeddedEtcd;
 

@@ -1,7 +1,7 @@
 //! Finds the inventory variable that a member's address came from, so that errors can name the variable to correct.
 
 use crate::Context;
-use rrecover_model::url;
+use rrecover_state::url;
 
 /// The variables that a member's address can come from, in order of precedence.
 const VARIABLES: [&str; 5] =

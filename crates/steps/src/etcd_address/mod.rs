@@ -20,9 +20,9 @@ use futures_util::future::join_all;
 use own::Own;
 use rrecover_clients::etcdctl::{self, Etcdctl, has_peer, label};
 use rrecover_formats::log;
-use rrecover_model::status::{Member, MemberView};
-use rrecover_model::url;
 use rrecover_probe::etcd_json;
+use rrecover_state::status::{Member, MemberView};
+use rrecover_state::url;
 use serde_json::Value;
 
 pub(super) struct EtcdAddress;

@@ -1,6 +1,6 @@
 //! Compares a host's IP addresses with the addresses that its member will listen on.
 
-use rrecover_model::url;
+use rrecover_state::url;
 use std::net::{IpAddr, Ipv6Addr};
 
 #[derive(Debug, Default)]

@@ -1,7 +1,7 @@
 //! Tests where a stopped etcd pod's binaries come from, with a real containerd and Docker, and CRI-O's real storage.
 
 use crate::testing::task;
-use rrecover_model::paths::EtcdPaths;
+use rrecover_state::paths::EtcdPaths;
 use rrecover_testing::containerd::{Containerd, Registry};
 use rrecover_testing::etcd::{Elsewhere, context, programs};
 use rrecover_testing::write_script;
@@ -39,7 +39,8 @@ fn on_host(place: &Path, installed: &str, script: &str) -> String {
         bin_dir: at("bin"),
         ..EtcdPaths::default()
     };
-    let located = paths.script("node1").replace("/var/lib/rrecover", &at("kept"));
+    let located = rrecover_shell::for_declared_etcd(&paths, "node1")
+        .replace("/var/lib/rrecover", &at("kept"));
     let mut shell = Command::new("sh");
     shell.args([
         "-c",

@@ -1,6 +1,6 @@
 //! Determines an etcd host's certificates and their paths.
 
-use rrecover_model::layout::Layout;
+use rrecover_state::layout::Layout;
 
 /// The kinds of certificates on a Kubespray host.
 pub(super) const KINDS: [&str; 3] = ["member", "admin", "node"];

@@ -13,10 +13,10 @@ use rrecover_base::quote;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
 use rrecover_clients::signer::Signer;
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_model::kube::ca_key::CaKey;
-use rrecover_model::layout::{Layout, parent};
-use rrecover_model::script::CA;
+use rrecover_shell::CA;
 use rrecover_ssh::Input;
+use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::layout::{Layout, parent};
 
 /// The default subject alternative names, as in Kubespray's `etcd_cert_alt_names`.
 const ALT_NAMES: [&str; 4] =

@@ -20,7 +20,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter, ca_key};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl::{BIN_DIR, CERT_DIR, DEFAULT_CERT_DIR, ENV_FILE, cert_dir};
 use rrecover_clients::kube_layout::kube_script;
-use rrecover_model::kube::ca_key::CaKey;
+use rrecover_state::kube::ca_key::CaKey;
 
 pub(super) struct Pki;
 

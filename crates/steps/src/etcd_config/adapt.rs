@@ -4,8 +4,8 @@ use crate::host_script::given;
 use crate::{Args, ModuleError};
 use indexmap::IndexMap;
 use rrecover_base::url::Url;
-use rrecover_model::layout::Configuration;
-use rrecover_model::url::bracketed;
+use rrecover_state::layout::Configuration;
+use rrecover_state::url::bracketed;
 
 /// The name and addresses of the member that receives a copy of a peer's configuration.
 pub(super) struct Identity {

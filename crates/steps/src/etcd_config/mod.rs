@@ -18,8 +18,8 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 pub(super) use adapt::{renamed, split};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl::{self, ENV_FILE, MANIFEST_DIR, STATIC_POD};
-use rrecover_model::layout::{File, Layout};
-use rrecover_model::paths::{Deployment, env_file};
+use rrecover_state::layout::{File, Layout};
+use rrecover_state::paths::{Deployment, env_file};
 use serde_json::Value;
 pub(super) use write::{Kept, write};
 

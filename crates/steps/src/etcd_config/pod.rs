@@ -9,9 +9,9 @@ use crate::static_pod::set_arguments;
 use crate::{Args, Context, ModuleError, Outcome};
 use indexmap::IndexMap;
 use rrecover_clients::etcdctl;
-use rrecover_model::kube::adapt::adapted;
-use rrecover_model::layout::File;
-use rrecover_model::url::{host_of, same_url};
+use rrecover_state::kube::adapt::adapted;
+use rrecover_state::layout::File;
+use rrecover_state::url::{host_of, same_url};
 use std::collections::BTreeSet;
 
 /// A script that prints the manifest's state (`in-use` or `stopped`), path and text, if kubeadm runs etcd.

@@ -1,8 +1,8 @@
 use super::adapt::{Identity, adapt, relocate, split};
 use crate::ModuleError;
 use crate::testing::task;
-use rrecover_model::layout::{Configuration, Facts, File};
-use rrecover_model::paths::EtcdPaths;
+use rrecover_state::layout::{Configuration, Facts, File};
+use rrecover_state::paths::EtcdPaths;
 use rrecover_testing::etcd::context;
 use serde_json::json;
 

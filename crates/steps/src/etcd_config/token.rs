@@ -6,7 +6,7 @@
 
 use crate::host_script::{HostScript, remote_directory};
 use crate::{Args, Context, ModuleError};
-use rrecover_model::layout::Configuration;
+use rrecover_state::layout::Configuration;
 
 pub(super) const KEY: &str = "ETCD_INITIAL_CLUSTER_TOKEN";
 /// Kubespray's cluster tokens, each with its environment file.

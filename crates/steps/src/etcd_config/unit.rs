@@ -5,8 +5,8 @@ use super::{Change, Kept, NEVER, missing, outcome, token, write};
 use crate::host_script::given;
 use crate::{Args, Context, ModuleError, Outcome};
 use rrecover_clients::etcdctl;
-use rrecover_model::layout::Configuration;
 use rrecover_probe::{self as probe, ProbeLimits};
+use rrecover_state::layout::Configuration;
 
 pub(super) async fn read(context: &Context, args: &Args) -> Result<Configuration, ModuleError> {
     let (declared, limits) = (etcdctl::paths(context, args)?, ProbeLimits::patient());

@@ -4,9 +4,9 @@ use crate::host_script::{HostScript, run_directory};
 use crate::peer_copy::{self, Seen};
 use crate::{Args, Context, ModuleError};
 use rrecover_clients::{RELABEL, file_error};
-use rrecover_model::layout::File;
 use rrecover_ssh::Input;
 use rrecover_ssh::files::{self, Place};
+use rrecover_state::layout::File;
 
 /// The location in the run's directory at which the replaced file is saved.
 #[derive(Debug, Clone, Copy)]

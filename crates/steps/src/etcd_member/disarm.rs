@@ -4,8 +4,8 @@ use super::{Answer, Change};
 use crate::{ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_clients::etcdctl::View;
-use rrecover_model::status::Alarm;
 use rrecover_probe::etcd_json::{self, EndpointHash};
+use rrecover_state::status::Alarm;
 use std::time::Duration;
 
 /// How long to wait for etcd to become healthy: it may just have lost a member, or been restored.

@@ -6,8 +6,8 @@ use crate::host_script::given;
 use crate::{ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_clients::etcdctl::{Answer, POLL, View, has_peer, label, pause};
-use rrecover_model::status::Member;
 use rrecover_probe::etcd_json;
+use rrecover_state::status::Member;
 use std::time::Duration;
 use tokio::time::Instant;
 

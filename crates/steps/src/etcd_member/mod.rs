@@ -21,8 +21,8 @@ use super::host_script::given;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl::{self, Answer, Etcdctl, POLL, UNHEALTHY, has_peer, label};
-use rrecover_model::status::Member;
 use rrecover_probe::etcd_json;
+use rrecover_state::status::Member;
 use std::time::Duration;
 
 pub(super) struct EtcdMember;

@@ -4,7 +4,7 @@ use super::{Change, missing};
 use crate::{ModuleError, Outcome};
 use rrecover_base::url::Url;
 use rrecover_clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
-use rrecover_model::status::Member;
+use rrecover_state::status::Member;
 use std::time::Duration;
 
 /// How long to wait for the member to become healthy. After a long partition, it first has to catch up.

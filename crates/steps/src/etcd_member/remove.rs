@@ -3,7 +3,7 @@
 use super::{Change, missing, worth_another_try};
 use crate::{ModuleError, Outcome};
 use rrecover_clients::etcdctl::{Answer, GOOD_POLLS, View, label};
-use rrecover_model::quorum::keeps_quorum;
+use rrecover_state::quorum::keeps_quorum;
 use std::time::Duration;
 
 /// How long to wait for etcd to become healthy after a member was removed.

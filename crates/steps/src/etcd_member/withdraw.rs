@@ -4,7 +4,7 @@ use super::Change;
 use super::remove::{SETTLE, may_go};
 use crate::{ModuleError, Outcome};
 use rrecover_clients::etcdctl::{Answer, GOOD_POLLS, View, has_peer, label};
-use rrecover_model::status::Member;
+use rrecover_state::status::Member;
 
 impl Change<'_> {
     /// Removes the member with the task's `peer_url`, unless it is healthy or needed for quorum. The result has

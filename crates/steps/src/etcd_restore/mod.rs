@@ -21,9 +21,9 @@ use place::Planned;
 use rrecover_base::quote;
 use rrecover_clients::data_dir::{self, is_in_place};
 use rrecover_clients::etcdctl::{self, BIN_DIR};
-use rrecover_model::distribution::{Distribution, RESTORE_TOOLS};
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::files::SHA256;
+use rrecover_state::distribution::{Distribution, RESTORE_TOOLS};
+use rrecover_state::paths::EtcdPaths;
 
 pub(super) struct EtcdRestore;
 
@@ -200,7 +200,7 @@ impl Restore {
 
     /// Returns the distribution's own restore script, if `tool` names a distribution.
     fn own_script(&self) -> Option<&'static str> {
-        Distribution::named(&self.tool)?.conventions().shell.restore
+        rrecover_shell::Scripts::of(Distribution::named(&self.tool)?).restore
     }
 
     /// Returns the restore command line, as shown in the plan and in errors.

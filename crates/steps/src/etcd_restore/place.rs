@@ -1,7 +1,7 @@
 //! Formats the paths and commands that the plan shows for a restore.
 
 use crate::Args;
-use rrecover_model::status::beside_data;
+use rrecover_state::status::beside_data;
 
 const RUN: &str = "(run)";
 

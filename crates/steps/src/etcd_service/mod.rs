@@ -20,9 +20,9 @@ use futures_util::future::join;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::etcdctl::{self, LISTENER};
-use rrecover_model::distribution::Distribution;
-use rrecover_model::paths::Deployment;
-use rrecover_model::unsafe_settings::FORCE;
+use rrecover_state::distribution::Distribution;
+use rrecover_state::paths::Deployment;
+use rrecover_state::unsafe_settings::FORCE;
 use serde_json::{Map, json};
 
 pub(super) struct EtcdService;

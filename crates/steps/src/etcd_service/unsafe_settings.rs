@@ -4,10 +4,10 @@ use crate::etcd_config::{Kept, write};
 use crate::host_script::{HostScript, path_or};
 use crate::{Args, Context, ModuleError};
 use rrecover_clients::data_dir::decided;
-use rrecover_model::distribution::kubespray::defaults;
-use rrecover_model::layout::File;
-use rrecover_model::unsafe_settings::{FORCE, Source, without_force, without_new};
 use rrecover_probe::CANDIDATES;
+use rrecover_state::distribution::kubespray::defaults;
+use rrecover_state::layout::File;
+use rrecover_state::unsafe_settings::{FORCE, Source, without_force, without_new};
 
 /// A template condition: true if a member without data must join an existing cluster. Bootstrapping a new cluster is
 /// only allowed in a rebuild from a backup, or in a playbook that does not set `cluster.etcd.action`.

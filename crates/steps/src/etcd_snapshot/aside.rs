@@ -3,9 +3,9 @@
 use super::{LISTENER, SAVE, SCRATCH, SERVICE, TAKE, commit_script};
 use crate::host_script::HostScript;
 use rrecover_clients::data_dir;
-use rrecover_model::layout::Layout;
-use rrecover_model::paths::EtcdPaths;
 use rrecover_ssh::Output;
+use rrecover_state::layout::Layout;
+use rrecover_state::paths::EtcdPaths;
 
 /// The time limit in seconds for the temporary etcd that reads the copied data. The playbooks use the same limit.
 const SECONDS: &str = "1800";
@@ -25,7 +25,7 @@ pub async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
     as_root: impl Fn(String) -> F,
 ) -> Result<String, E> {
     let script = HostScript::default()
-        .then(&layout.script(paths, host))
+        .then(&rrecover_shell::for_etcd(&layout, paths, host))
         .then(LISTENER)
         .set("data_dir", &layout.data_dir)
         .set("run", run)

@@ -29,9 +29,9 @@ use rrecover_clients::data_dir::{self, is_in_place};
 use rrecover_clients::etcdctl::{self, Etcdctl, LISTENER};
 use rrecover_clients::file_error;
 use rrecover_formats::log;
-use rrecover_model::distribution::kubespray::defaults;
 use rrecover_ssh::files::{self, Place, SHA256};
 use rrecover_ssh::{Input, Output};
+use rrecover_state::distribution::kubespray::defaults;
 use std::path::PathBuf;
 use verify::{Verified, local_digests};
 

@@ -11,8 +11,8 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_base::units::mebibytes;
 use rrecover_clients::etcdctl::{self, Answer, Etcdctl, View, label};
-use rrecover_model::status::{Alarm, MemberView};
 use rrecover_ssh::Input;
+use rrecover_state::status::{Alarm, MemberView};
 use serde_json::json;
 use std::time::Duration;
 

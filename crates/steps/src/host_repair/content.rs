@@ -7,9 +7,9 @@ use super::restore::{install, shown_diff};
 use crate::peer_copy::Seen;
 use crate::{ModuleError, Outcome};
 use rrecover_base::quote;
-use rrecover_model::decision::HostRepair;
-use rrecover_model::kube::last_ran::digest;
-use rrecover_model::layout::parent;
+use rrecover_state::kube::last_ran::digest;
+use rrecover_state::layout::parent;
+use rrecover_state::repair::HostRepair;
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 

@@ -4,8 +4,8 @@ use super::Task;
 use crate::{ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_formats::sqlite;
-use rrecover_model::kube::server::DeletedDatabase;
 use rrecover_playbook::modules::find;
+use rrecover_state::kube::server::DeletedDatabase;
 use serde_json::json;
 
 /// Calls a function of `database.sh`.

@@ -5,7 +5,7 @@ use super::restore::install;
 use crate::static_pod::set_arguments;
 use crate::{ModuleError, Outcome, diff, peer_copy};
 use indexmap::IndexMap;
-use rrecover_model::kube::adapt::without_flag;
+use rrecover_state::kube::adapt::without_flag;
 
 pub(super) async fn set(
     task: Task<'_>,

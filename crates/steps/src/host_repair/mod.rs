@@ -21,9 +21,9 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
-use rrecover_model::decision::{RepairAction, Source};
-use rrecover_model::kube::last_ran::digest;
 use rrecover_ssh::Input;
+use rrecover_state::kube::last_ran::digest;
+use rrecover_state::repair::{RepairAction, Source};
 use serde_json::{Value, json};
 
 pub(super) struct HostRepair;
@@ -209,7 +209,7 @@ impl Task<'_> {
         };
         Ok(script
             .set("repair", &format!("{:.16}", digest(json!(fix).to_string())))
-            .then(rrecover_model::script::PREAMBLE)
+            .then(rrecover_shell::PREAMBLE)
             .then(RELABEL)
             .then(SYNC_DISKS)
             .then(include_str!("keep.sh")))

@@ -7,10 +7,10 @@ use crate::kubeadm::stored::{Stored, for_init};
 use crate::peer_copy::{Seen, read};
 use rrecover_base::yaml;
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::decision::Regeneration;
-use rrecover_model::kube::adapt::other_half;
-use rrecover_model::layout::parent;
 use rrecover_ssh::Input;
+use rrecover_state::kube::adapt::other_half;
+use rrecover_state::layout::parent;
+use rrecover_state::repair::Regeneration;
 use serde_json::{Value, json};
 
 pub(super) async fn regenerate(
@@ -43,7 +43,7 @@ pub(super) async fn regenerate(
         other_half(path).filter(|_| how.phase.starts_with("certs ")).unwrap_or_default();
     let script = task
         .script()?
-        .then(&host.script())
+        .then(&rrecover_shell::for_kubernetes(&host))
         .set("phase", &how.phase)
         .set("target", path)
         .set("companion", &companion)

@@ -8,10 +8,10 @@ use crate::static_pod::set_arguments;
 use crate::{Context, ModuleError, Outcome, diff};
 use indexmap::IndexMap;
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::decision::Source;
-use rrecover_model::kube::adapt::{adapted, is_pem, other_half};
-use rrecover_model::kube::last_ran::PodSpec;
-use rrecover_model::kube::last_ran::secrets::{masked_text, without_digests};
+use rrecover_state::kube::adapt::{adapted, is_pem, other_half};
+use rrecover_state::kube::last_ran::PodSpec;
+use rrecover_state::kube::last_ran::secrets::{masked_text, without_digests};
+use rrecover_state::repair::Source;
 use serde_json::json;
 
 pub(super) async fn restore(

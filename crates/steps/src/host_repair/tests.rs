@@ -2,8 +2,8 @@
 
 use super::regenerate::{for_host, for_node};
 use crate::testing::task;
-use rrecover_model::decision::Regeneration;
-use rrecover_model::kube::adapt::without_flag;
+use rrecover_state::kube::adapt::without_flag;
+use rrecover_state::repair::Regeneration;
 use rrecover_testing::etcd::context;
 use serde_json::{Value, json};
 use std::fs;

@@ -1,6 +1,6 @@
 //! Computes the new content of a ConfigMap or workload, without I/O.
 
-use rrecover_model::url::host_of;
+use rrecover_state::url::host_of;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use std::collections::{BTreeMap, HashSet};

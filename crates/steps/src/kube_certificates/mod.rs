@@ -19,13 +19,12 @@ use rrecover_clients::etcdctl::{self, cert_dir};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
 use rrecover_clients::signer::Signer;
-use rrecover_model::kube::certificates::{Issuer, day, to_renew};
-use rrecover_model::kube::status::Certificate;
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::layout::parent;
-use rrecover_model::paths::Deployment;
 use rrecover_probe::{CERTIFICATES, read_certificates};
 use rrecover_ssh::Input;
+use rrecover_state::kube::certificates::{Issuer, day, to_renew};
+use rrecover_state::kube::status::Certificate;
+use rrecover_state::layout::{KubeLayout, parent};
+use rrecover_state::paths::Deployment;
 use serde_json::{Value, json};
 use std::collections::HashSet;
 

@@ -3,7 +3,7 @@
 use super::request::{Name, Request};
 use jiff::Timestamp;
 use rrecover_clients::kubectl::timestamp;
-use rrecover_model::distribution::Distribution;
+use rrecover_state::distribution::Distribution;
 use serde::Deserialize;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};

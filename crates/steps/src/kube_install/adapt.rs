@@ -1,6 +1,6 @@
 //! Adapts one node's configuration to another node by replacing its name and addresses.
 
-use rrecover_model::kube::adapt::without_flag;
+use rrecover_state::kube::adapt::without_flag;
 
 /// The name and addresses of a host in its kubelet's configuration.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -27,9 +27,9 @@ use rrecover_base::quote;
 use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
-use rrecover_model::kube::translation::Translation;
-use rrecover_model::layout::KubeLayout;
 use rrecover_ssh::Input;
+use rrecover_state::kube::translation::Translation;
+use rrecover_state::layout::KubeLayout;
 use sha2::{Digest as _, Sha256};
 use survey::{Looked, Survey};
 

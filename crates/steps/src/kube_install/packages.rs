@@ -3,9 +3,9 @@
 use super::survey::{Looked, Survey};
 use crate::host_script::{HostScript, run_directory};
 use crate::{Args, Context, ModuleError};
-use rrecover_model::script::PREAMBLE;
 use rrecover_probe::NODE_ORIGINS;
 use rrecover_probe::scrubber::redact_quote;
+use rrecover_shell::PREAMBLE;
 use std::collections::BTreeSet;
 
 /// What became of the reference node's packages on the host.

@@ -5,10 +5,10 @@ use crate::host_script::{HostScript, run_directory};
 use crate::peer_copy::Seen;
 use crate::{Args, Context, ModuleError};
 use rrecover_base::quote;
-use rrecover_model::kube::adapt::places;
-use rrecover_model::layout::parent;
 use rrecover_probe::{ENDPOINT_PARTS, NODE_EXTRAS, NODE_ORIGINS, NODE_PARTS, SYSCTLS};
 use rrecover_ssh::{Input, files};
+use rrecover_state::kube::adapt::places;
+use rrecover_state::layout::parent;
 use serde_json::{Map, Value};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,13 +1,12 @@
 //! Verifies from the kubelet's certificate that the host is the node that should be reset.
 
 use crate::ModuleError;
-use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
+use rrecover_state::distribution::kubespray::defaults::KUBELET_DIR;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
-use x509_cert::der::Decode as _;
 use x509_cert::der::asn1::{ObjectIdentifier, PrintableStringRef, Utf8StringRef};
-use x509_cert::der::{Tag, Tagged as _};
+use x509_cert::der::{Decode as _, Tag, Tagged as _};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 

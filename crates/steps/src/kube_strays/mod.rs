@@ -6,7 +6,7 @@ use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::kubectl::{self, Answer, Kubectl, POLL, node_name};
-use rrecover_model::distribution::Distribution;
+use rrecover_state::distribution::Distribution;
 use serde_json::json;
 use std::time::Duration;
 use tokio::time::Instant;

@@ -7,10 +7,10 @@ use super::stored::{Stored, for_init};
 use crate::{Args, Context, ModuleError};
 use indexmap::IndexMap;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_model::kube::adapt::adapted;
-use rrecover_model::kube::last_ran::PodSpec;
-use rrecover_model::url::host_of;
 use rrecover_ssh::Input;
+use rrecover_state::kube::adapt::adapted;
+use rrecover_state::kube::last_ran::PodSpec;
+use rrecover_state::url::host_of;
 use serde_json::{Value, json};
 
 const CONTAINER: &str = "/spec/containers/0";

@@ -1,7 +1,7 @@
 //! Builds the variables for kubeadm's join configuration and discovery kubeconfig.
 
 use indexmap::IndexMap;
-use rrecover_model::version::Version;
+use rrecover_state::version::Version;
 use serde_json::{Map, Value, json};
 
 #[derive(Debug, Clone, Default)]

@@ -15,9 +15,9 @@ use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::signer::Signer;
-use rrecover_model::kube::ca_key::CaKey;
-use rrecover_model::url::bracketed;
 use rrecover_ssh::Input;
+use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::url::bracketed;
 
 /// How many days a certificate is valid, as with kubeadm.
 const DAYS: u64 = 365;

@@ -8,10 +8,10 @@ use crate::{Args, Context, ModuleError};
 use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_clients::kube_layout::kube_layout;
-use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
-use rrecover_model::kube::endpoint::document;
-use rrecover_model::kube::translation::Translation;
-use rrecover_model::version::Version;
+use rrecover_state::distribution::kubespray::defaults::KUBELET_DIR;
+use rrecover_state::kube::endpoint::document;
+use rrecover_state::kube::translation::Translation;
+use rrecover_state::version::Version;
 use serde_json::{Value, json};
 
 /// The flags that kubeadm sets for each host, or that name the peer's own serving certificate.

@@ -6,7 +6,7 @@ use crate::peer_copy::{FILES_AT_ONCE, carry, directories, look, look_at_all, rea
 use crate::{Args, Context, ModuleError, Outcome};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_model::kube::translation::Translation;
+use rrecover_state::kube::translation::Translation;
 
 pub(crate) const SHARED_FILES: &str = include_str!("shared.sh");
 

@@ -3,9 +3,9 @@
 use crate::{Args, Context, ModuleError};
 use rrecover_clients::kubectl::Kubectl;
 use rrecover_formats::kube_object::{ConfigMap, decode};
-use rrecover_model::layout::KubeLayout;
-use rrecover_model::url::host_of;
 use rrecover_probe::read_copy;
+use rrecover_state::layout::KubeLayout;
+use rrecover_state::url::host_of;
 use serde_json::json;
 
 /// The cluster's objects, as one host can read them.

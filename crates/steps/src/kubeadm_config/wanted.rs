@@ -6,7 +6,7 @@ use crate::host_script::given;
 use crate::{Args, ModuleError};
 use rrecover_base::url::Url;
 use rrecover_clients::kubectl::node_name;
-use rrecover_model::kube::endpoint::control_plane_endpoint;
+use rrecover_state::kube::endpoint::control_plane_endpoint;
 use serde_json::Value;
 
 /// The API server argument that names the separate etcd for events.

@@ -5,8 +5,8 @@ use crate::host_script::HostScript;
 use crate::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_model::layout::{Layout, parent};
-use rrecover_model::paths::EtcdPaths;
+use rrecover_state::layout::{Layout, parent};
+use rrecover_state::paths::EtcdPaths;
 
 pub(crate) struct KeptFiles;
 

@@ -14,10 +14,10 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use async_trait::async_trait;
 use readdress::{Moves, Origin};
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_model::distribution::Distribution;
-use rrecover_model::distribution::kubespray::defaults::READ_BY;
-use rrecover_model::layout::Layout;
 use rrecover_ssh::Input;
+use rrecover_state::distribution::Distribution;
+use rrecover_state::distribution::kubespray::defaults::READ_BY;
+use rrecover_state::layout::Layout;
 use std::path::{Path, PathBuf};
 
 pub(super) struct RestoreFiles;

@@ -4,10 +4,10 @@ use crate::host_script::HostScript;
 use crate::{Args, Context, ModuleError, ca_key};
 use rrecover_base::quote;
 use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
-use rrecover_model::distribution::kubespray::defaults::KUBELET_DIR;
-use rrecover_model::kube::ca_key::CaKey;
-use rrecover_model::layout::parent;
 use rrecover_ssh::Input;
+use rrecover_state::distribution::kubespray::defaults::KUBELET_DIR;
+use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::layout::parent;
 use serde_json::Value;
 use std::net::IpAddr;
 

@@ -1,7 +1,7 @@
 //! Edits the arguments in a static pod's manifest line by line, leaving every other byte unchanged. A manifest in another
 //! spelling than kubeadm's is written again in that.
 
-use rrecover_model::kube::last_ran::PodSpec;
+use rrecover_state::kube::last_ran::PodSpec;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ManifestError {

@@ -20,8 +20,8 @@ use async_trait::async_trait;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_model::layout::{KubeLayout, parent};
 use rrecover_ssh::Input;
+use rrecover_state::layout::{KubeLayout, parent};
 use serde_json::Value;
 
 pub(super) struct StaticPod;
@@ -30,7 +30,7 @@ const READY: &str = include_str!("ready.sh");
 
 /// Returns the shell functions that find and restart a static pod's container.
 pub(super) fn container_script() -> String {
-    [rrecover_model::script::MAIN_PROCESS, include_str!("container.sh")].concat()
+    [rrecover_shell::MAIN_PROCESS, include_str!("container.sh")].concat()
 }
 
 /// The default wait in seconds. The kubelet checks its manifests every twenty seconds, and a pod takes time to start.

@@ -2,16 +2,16 @@
 
 use super::super::sweep_tests::recorded_on;
 use super::{API, NOTHING, Scene, failing, healthy, with_lines};
-use rrecover_model::assess;
-use rrecover_model::chain::{Conclusion, conclude, is_settling, is_stuck};
-use rrecover_model::decide;
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{Action, MemberVerdict, WantedCluster};
-use rrecover_model::goal::Goal;
-use rrecover_model::kube::facts::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
-use rrecover_model::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
-use rrecover_model::kube::saved::HostArchive;
-use rrecover_model::status::{LogSign, Salvage, Unit};
+use rrecover_decisions::decision::Action;
+use rrecover_decisions::{assess, decide};
+use rrecover_diagnosis::chain::{Conclusion, conclude, is_settling, is_stuck};
+use rrecover_diagnosis::verdict::MemberVerdict;
+use rrecover_state::goal::Goal;
+use rrecover_state::kube::own_state::{Kind, RuntimeDatabase, StateFile, Stops};
+use rrecover_state::kube::saved::HostArchive;
+use rrecover_state::kube::service::{AT_MEMORY_LIMIT, Exit, HOST_OUT_OF_MEMORY};
+use rrecover_state::status::{LogSign, Salvage, Unit};
+use rrecover_state::wanted::{Consent, WantedCluster};
 
 const PODS: [&str; 4] = ["etcd", API, "kube-controller-manager", "kube-scheduler"];
 const DAY: i64 = 86_400;
@@ -117,7 +117,10 @@ fn the_database_of_containerd_needs_its_name() {
     assert_says(&scene, &["cannot read /c/meta.db", "-e rr_repair=/c/meta.db"]);
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert!(scene.confirming(&["/c/meta.db"])[0].contains("databases and images aside"));
-    assert!(scene.status.lacks_programs(), "the run needs the backup's images afterwards");
+    assert!(
+        rrecover_diagnosis::chain::lacks_programs(&scene.status),
+        "the run needs the backup's images afterwards"
+    );
 
     scene.facts().has_containers = true;
     scene.facts().runtime_database =

@@ -7,9 +7,9 @@ mod verified;
 
 pub(super) use self::scene::Scene;
 
-use self::scene::{MANIFESTS, healthy};
-use rrecover_model::status::Unit;
 use rrecover_probe::manifest;
+use rrecover_state::status::Unit;
+use scene::{MANIFESTS, healthy};
 
 const NOTHING: [&str; 0] = [];
 const API: &str = "kube-apiserver";

@@ -2,10 +2,9 @@
 
 use super::super::sweep_tests::recorded_on;
 use super::{NOTHING, Scene};
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::WantedCluster;
-use rrecover_model::kube::facts::PodManifest;
-use rrecover_model::status::EtcdHost;
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::status::EtcdHost;
+use rrecover_state::wanted::{Consent, WantedCluster};
 
 const PKI: &str = "/etc/kubernetes/pki/etcd";
 

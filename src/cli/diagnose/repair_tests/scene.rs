@@ -1,20 +1,24 @@
 //! Gives a recorded fault of the sweep a past. Recordings have no file contents, so those are stand-ins.
 
 use super::super::sweep_tests::recorded;
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decide;
+use rrecover_decisions::decision::Refusal;
+use rrecover_diagnosis::chain::records;
 use rrecover_formats::kube_object::encryption_key;
-use rrecover_model::chain::records;
-use rrecover_model::decide;
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{HostRepair, Refusal, SnapshotFile, WantedCluster};
-use rrecover_model::goal::Goal;
-use rrecover_model::kube::facts::{Exit, NodeFacts, PodManifest};
-use rrecover_model::kube::last_ran::{
+use rrecover_probe::manifest;
+use rrecover_state::goal::Goal;
+use rrecover_state::kube::facts::NodeFacts;
+use rrecover_state::kube::last_ran::{
     Container, DataDirectory, File, Identity, Mirror, PodSpec, RanPod,
 };
-use rrecover_model::kube::saved::{HostArchive, SavedFiles};
-use rrecover_model::kube::status::KubeHost;
-use rrecover_model::status::{ClusterStatus, DataTime};
-use rrecover_probe::manifest;
+use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::kube::saved::{HostArchive, SavedFiles};
+use rrecover_state::kube::service::Exit;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::repair::HostRepair;
+use rrecover_state::status::{ClusterStatus, DataTime};
+use rrecover_state::wanted::{Consent, WantedCluster};
 use serde_json::json;
 use std::sync::Arc;
 

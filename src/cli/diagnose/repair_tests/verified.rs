@@ -1,11 +1,12 @@
 //! Tests what the end of a run and `diagnose` say about a cluster that differs from before.
 
 use super::{API, Scene, failing, healthy, lost, with_lines};
-use rrecover_model::chain::{Before, Conclusion, conclude};
-use rrecover_model::goal::Goal;
-use rrecover_model::kube::last_ran::Identity;
-use rrecover_model::kube::status::Outage;
-use rrecover_model::{assess, decide, verify};
+use rrecover_decisions::before::Before;
+use rrecover_decisions::{assess, decide, verify};
+use rrecover_diagnosis::chain::{Conclusion, conclude};
+use rrecover_state::goal::Goal;
+use rrecover_state::kube::last_ran::Identity;
+use rrecover_state::kube::status::Outage;
 
 fn concluded(Scene { wanted, status }: &Scene) -> Conclusion {
     conclude(wanted, status, &assess(wanted, status))

@@ -27,11 +27,11 @@ const PROVIDED: [&str; 13] = [
 
 /// The files in which the program itself reads variables.
 const READERS: [&str; 10] = [
-    include_str!("../../../../model/src/decision/wanted.rs"),
-    include_str!("../../../../model/src/warning.rs"),
-    include_str!("../../../../model/src/decision/repair.rs"),
-    include_str!("../../../../model/src/kube/paths.rs"),
-    include_str!("../../../../model/src/paths.rs"),
+    include_str!("../../../../state/src/wanted/mod.rs"),
+    include_str!("../../../../state/src/warning.rs"),
+    include_str!("../../../../state/src/repair.rs"),
+    include_str!("../../../../state/src/kube/paths.rs"),
+    include_str!("../../../../state/src/paths.rs"),
     include_str!("../../../../inventory/src/wanted.rs"),
     include_str!("../../../../inventory/src/wanted/events.rs"),
     include_str!("../../../../inventory/src/wanted/purpose.rs"),

@@ -3,8 +3,8 @@
 use super::etcd::{Data, Etcd, Host, Writes};
 use super::probe::{listening, members, named};
 use crate::salvage::{candidates, note};
-use rrecover_model::decision::SnapshotFile;
-use rrecover_model::status::{ClusterStatus, DataContent, EtcdHost, Holes, Salvage, Salvaged};
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_state::status::{ClusterStatus, DataContent, EtcdHost, Holes, Salvage, Salvaged};
 
 /// The state of a data directory's files.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

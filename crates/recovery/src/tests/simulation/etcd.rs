@@ -3,7 +3,7 @@
 //! Replication is synchronous: between two events, every member that can follow a leader has the leader's data.
 
 use super::damage::{Fact, Files};
-use rrecover_model::status::{LogSign, RestoreRecord, RunMark};
+use rrecover_state::status::{LogSign, RestoreRecord, RunMark};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// A set of writes, one bit each.

@@ -4,8 +4,8 @@ use super::etcd::{Data, Host, Power};
 use super::probe::{self, at, named};
 use super::run::{During, recover};
 use super::world::{Did, Fault, World};
-use rrecover_model::assess;
-use rrecover_model::decision::Verdict;
+use rrecover_decisions::assess;
+use rrecover_diagnosis::verdict::Verdict;
 
 const PLAY: &str = "rrecover play recover-control-plane";
 

@@ -3,15 +3,15 @@
 use super::damage::{Fact, examine, hide};
 use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
 use super::world::World;
-use rrecover_model::decide::unlisted_members;
-use rrecover_model::decision::{WantedCluster, WantedHost};
-use rrecover_model::paths::Deployment;
-use rrecover_model::status::{
+use rrecover_decisions::decide::unlisted_members;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::{
     ClusterStatus, DataContent, DataCopy, DataDir, EtcdConfig, EtcdHost, HostStatus, Leftover,
     LeftoverKind, Member, MemberView, PeerList, Progress, Reach, StoredMember, Tools, Unit,
     UnsafeSetting,
 };
-use rrecover_model::unsafe_settings::{FORCE, NEW};
+use rrecover_state::unsafe_settings::{FORCE, NEW};
+use rrecover_state::wanted::{WantedCluster, WantedHost};
 
 const VERSION: &str = "3.6.14";
 const DIRECTORY: &str = "/var/lib/etcd";

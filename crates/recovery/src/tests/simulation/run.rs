@@ -7,11 +7,10 @@ use crate::RunOptions;
 use crate::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use futures_util::FutureExt as _;
 use rrecover_base::error::Failure;
-use rrecover_model::decision::Consent;
-use rrecover_model::decision::{
-    Action, Decision, Refusal, SnapshotFile, Verification, WantedCluster,
-};
-use rrecover_model::status::{ClusterStatus, Holes, RunMark, RunState};
+use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_decisions::decision::{Action, Decision, Refusal, Verification};
+use rrecover_state::status::{ClusterStatus, Holes, RunMark, RunState};
+use rrecover_state::wanted::{Consent, WantedCluster};
 
 /// What disturbs a run before one of its steps; probes count as steps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

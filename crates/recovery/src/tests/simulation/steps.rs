@@ -4,8 +4,8 @@ use super::etcd::{Config, Data, Host, Peer, Power, Process, hash};
 use super::probe::{at, identity};
 use super::run::ModelRun;
 use crate::rounds::Acted;
-use rrecover_model::decision::{EtcdDecision, JoiningMember, Restore};
-use rrecover_model::status::RestoreRecord;
+use rrecover_decisions::decision::{EtcdDecision, JoiningMember, Restore};
+use rrecover_state::status::RestoreRecord;
 
 /// A step that is not done ends the plan.
 type Step<T = ()> = Result<T, Acted>;

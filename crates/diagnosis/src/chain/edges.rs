@@ -1,0 +1,72 @@
+//! Checks the connections between components that each run: to the API servers, and from these to etcd.
+
+use super::finding::{Fault, Pod, State};
+use super::subject::Node;
+use rrecover_state::kube::edge::{BrokenEdge, OPERATOR, Stage};
+use rrecover_state::url::host_of;
+
+/// Returns the fault of the connection from `client` to the API. Without a ready API server, all of them fail.
+pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
+    // The kubeconfigs in home directories only raise a warning.
+    let is_its = |it: &&BrokenEdge| {
+        it.client == client && (client != OPERATOR || it.file == node.kube.layout.admin_conf())
+    };
+    let edge = node.kube.facts.broken_edges.iter().find(is_its)?;
+    // A server that shows its certificate runs, even if the probe cannot ask it either.
+    let has_answered =
+        matches!(edge.stage, Stage::ServerCa | Stage::ServerCertificate | Stage::ClientCertificate);
+    let counts = node.host.cluster.has_api() || (has_answered && client == OPERATOR);
+    counts.then(|| fault(node, edge, "the API"))
+}
+
+/// An API server needs only one member. A member that is down is a fault of its own.
+pub(super) fn to_etcd(node: &Node<'_>) -> Option<State> {
+    let facts = &node.kube.facts;
+    (!node.host.cluster.serves(&node.host.name)).then_some(())?;
+    let is_its = |it: &&BrokenEdge| {
+        it.client == Pod::ApiServer.name() && !facts.working_edges.contains(&it.file)
+    };
+    let edge = facts.broken_edges.iter().find(is_its).cloned().or_else(|| denied_by_etcd(node))?;
+    Some(
+        Fault {
+            changes: super::changes::of_pod(node, Pod::ApiServer),
+            ..fault(node, &edge, "etcd")
+        }
+        .into(),
+    )
+}
+
+/// etcd takes the user from a certificate only over gRPC, so the API server's permissions show only in its log.
+fn denied_by_etcd(node: &Node<'_>) -> Option<BrokenEdge> {
+    const DENIED: &str = "etcdserver: permission denied";
+    super::pods::api_log(node).find(|line| line.contains(DENIED))?;
+    let pod = node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?;
+    Some(BrokenEdge {
+        client: pod.name.clone(),
+        file: pod.flags.get("etcd-certfile")?.clone(),
+        url: pod.flags.get("etcd-servers")?.clone(),
+        stage: Stage::Permission,
+        error: DENIED.to_owned(),
+    })
+}
+
+/// Returns the connections without a result. A kubelet or API server that is ready shows that its own works.
+pub(super) fn unchecked(node: &Node<'_>) -> Option<State> {
+    let cluster = node.host.cluster;
+    cluster.ready_apis().next()?;
+    let is_proven = |client: &str| match client {
+        "kubelet" => node.object.is_some_and(|it| it.ready == "True"),
+        _ => client == Pod::ApiServer.name() && cluster.serves(&node.host.name),
+    };
+    let open = node.kube.facts.unchecked_edges.iter().filter(|(client, _)| !is_proven(client));
+    let open: Vec<_> =
+        open.map(|(client, why)| format!("the connection of {client} ({why})")).collect();
+    (!open.is_empty()).then(|| State::NotChecked(open.join(", ")))
+}
+
+fn fault(node: &Node<'_>, edge: &BrokenEdge, server: &str) -> Fault {
+    let mut nodes = node.host.cluster.wanted.nodes.iter();
+    let target = nodes.find(|it| it.address.as_deref() == Some(host_of(&edge.url)));
+    let fault = Fault::new(format!("{} on WHO cannot use {server}", edge.client), edge.advice());
+    Fault { via: target.map(|it| it.host.clone()), ..fault.seen([edge.describe()]) }
+}
