@@ -43,7 +43,9 @@ impl Look {
             let ready = "own get --raw /readyz >/dev/null && own get namespace kube-system -o jsonpath={.metadata.uid}";
             let name = host.name.as_str();
             let (member, api) = tokio::join!(member(lab, name), kubectl(lab, name, ready));
-            (name.to_owned(), member, api, kubectl(lab, name, "endpoint get --raw /version").await)
+            // An API server without etcd still tells its version, until its liveness probe kills it.
+            let client = kubectl(lab, name, "endpoint get namespace kube-system").await;
+            (name.to_owned(), member, api, client)
         });
         let mut look = Self::default();
         for (host, member, api, endpoint) in join_all(hosts).await {

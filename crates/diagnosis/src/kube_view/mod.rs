@@ -23,11 +23,13 @@ pub fn baseline(wanted: &WantedCluster, status: &ClusterStatus) -> Baseline {
 /// The kubelet's longest back-off before it restarts an API server, in seconds. API servers exit while etcd is down.
 pub const LONGEST_PAUSE: u32 = 300;
 
-/// Returns the control planes whose API server may still become ready: the kubelet runs, and etcd started recently.
+/// Returns the control planes whose API server may still become ready: the kubelet runs, and etcd has quorum and
+/// started recently.
 pub fn apis_to_come(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let members = status.hosts.values().filter_map(|host| host.etcd.as_ref());
+    let has_quorum = members.clone().flat_map(|etcd| &etcd.own_view).any(|it| it.linearizable_read);
     let youngest = members.filter_map(|etcd| etcd.running_for).min();
-    if youngest.is_none_or(|seconds| seconds >= u64::from(LONGEST_PAUSE)) {
+    if !has_quorum || youngest.is_none_or(|seconds| seconds >= u64::from(LONGEST_PAUSE)) {
         return Vec::new();
     }
     let kube_view = KubeView::new(wanted, status);

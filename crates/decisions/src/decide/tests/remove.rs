@@ -289,6 +289,11 @@ fn the_last_member_and_the_last_control_plane_stay() {
     };
     assert_eq!(running_for(20), ["node2", "node3"]);
     assert!(running_for(2000).is_empty());
+    running_for(20);
+    for etcd in case.status.hosts.values_mut().flat_map(|host| &mut host.etcd) {
+        etcd.own_view.iter_mut().for_each(|view| view.linearizable_read = false);
+    }
+    assert!(apis_to_come(&case.wanted, &case.status).is_empty(), "without quorum, none comes");
 }
 
 #[test]
