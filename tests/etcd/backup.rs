@@ -95,7 +95,7 @@ async fn what_is_saved_opens_by_hand_and_etcd_starts_on_it() {
         // etcd itself says so, too, and leaves nothing behind.
         let here = Host { connection: host("here", Way::Tunnel), run_as: None };
         let programs = EtcdPaths { bin_dir: paths.bin_dir.clone(), ..EtcdPaths::default() };
-        let keys_in_it = here.try_restore(&programs, &opened.join("snapshot.db")).await.unwrap();
+        let keys_in_it = here.trial(&programs, &opened.join("snapshot.db"), None).await.unwrap();
         assert_eq!(keys_in_it, found.total_keys);
         assert!(!contains(&kept.path().join("prod"), "sesame-open"), "what is kept is encrypted");
     }

@@ -85,6 +85,7 @@ pub use store::Store;
 pub use stored::Backup;
 pub use survey::Survey;
 pub use temporary::{Remover, Temporary};
+pub use trial_restore::TrialError;
 pub use verify::{Verification, check_parts, inspect};
 
 #[cfg(test)]

@@ -16,7 +16,8 @@ const DEADLINE: Duration = Duration::from_secs(3600);
 const NO_BINARY: i32 = 69;
 
 /// Why a trial restore did not succeed, each with its message.
-pub(super) enum TrialError {
+#[derive(Debug)]
+pub enum TrialError {
     /// The host lacks one of etcd's binaries, so nothing was tried.
     NoBinary(String),
     Failed(String),
@@ -30,14 +31,8 @@ impl From<String> for TrialError {
 
 impl Host {
     /// Restores `snapshot` in a scratch directory of this host, which is removed again, and gives how
-    /// many keys etcd finds in it.
-    pub async fn try_restore(&self, paths: &EtcdPaths, snapshot: &Path) -> Result<u64, String> {
-        let tried = self.trial(paths, snapshot, None).await;
-        tried.map_err(|(TrialError::NoBinary(reason) | TrialError::Failed(reason))| reason)
-    }
-
-    /// The same, with `borrowed` binaries if there are any. The error tells a missing binary from a failed restore.
-    pub(super) async fn trial(
+    /// many keys etcd finds in it. Uses `borrowed` binaries if there are any.
+    pub async fn trial(
         &self,
         paths: &EtcdPaths,
         snapshot: &Path,

@@ -131,7 +131,7 @@ impl Comeback {
     }
 
     /// Whether one returning host is enough.
-    pub(crate) fn is_one(&self) -> bool {
+    pub(crate) fn one_host_suffices(&self) -> bool {
         self.missing == 1
     }
 

@@ -90,13 +90,6 @@ pub struct Finding {
     pub removed: bool,
 }
 
-impl Finding {
-    /// Returns whether the host holds the data of a different cluster.
-    pub fn has_other_data(&self) -> bool {
-        self.verdict == MemberVerdict::ForeignCluster && !self.removed
-    }
-}
-
 /// The evaluated state of etcd, as `diagnose` prints it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Diagnosis {
@@ -107,6 +100,9 @@ pub struct Diagnosis {
     pub severity: Severity,
     /// The verdict in one sentence.
     pub sentence: String,
+    /// Whether the cluster has another datastore, which `sentence` names. The verdict is then `Ok`, without quorum.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_etcd: bool,
     /// The voter counts, and whether quorum is present.
     pub quorum: Quorum,
     /// One finding for each member, then one for each inventory host that is not a member.
@@ -133,13 +129,6 @@ pub struct Diagnosis {
     /// Short descriptions of the checks that could not be run on responding members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unchecked: Vec<String>,
-}
-
-impl Diagnosis {
-    /// Whether the cluster has an etcd. If not, `sentence` names its datastore.
-    pub fn has_etcd(&self) -> bool {
-        self.quorum.present || self.verdict != Verdict::Ok
-    }
 }
 
 impl Diagnosis {

@@ -26,7 +26,7 @@ pub(super) fn text(
     }
     let etcd = &etcd;
     let (table, remarks) = members(etcd, status);
-    let shows_etcd = etcd.has_etcd() && (causes.is_empty() || etcd.severity != Severity::Ok);
+    let shows_etcd = !etcd.without_etcd && (causes.is_empty() || etcd.severity != Severity::Ok);
     if shows_etcd {
         text.push_str(&format!("{table}\n"));
     }

@@ -26,7 +26,7 @@ pub fn decision(decision: &Decision, style: Style) -> String {
 
 /// The line about the quorum before and after.
 pub(super) fn quorum(decision: &Decision, style: Style) -> String {
-    if !decision.diagnosis.has_etcd() {
+    if decision.diagnosis.without_etcd {
         return String::new();
     }
     let (before, after) = (&decision.diagnosis.quorum, decision.etcd.promised.len());

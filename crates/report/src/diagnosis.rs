@@ -20,7 +20,7 @@ pub(super) fn with_causes(
     style: Style,
     causes: impl Fn(&str) -> String,
 ) -> String {
-    if !diagnosis.has_etcd() {
+    if diagnosis.without_etcd {
         return format!("{}\n", diagnosis.sentence);
     }
     let (table, remarks) = members(diagnosis, status);

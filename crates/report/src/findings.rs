@@ -80,7 +80,7 @@ impl Findings<'_> {
         {
             return format!("{text}next: {}\n", Diagnosis::PARTLY_CHECKED);
         }
-        let with = if self.kubernetes.is_some() && diagnosis.has_etcd() {
+        let with = if self.kubernetes.is_some() && !diagnosis.without_etcd {
             " with etcd and Kubernetes"
         } else {
             ""

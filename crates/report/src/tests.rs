@@ -185,6 +185,7 @@ pub(super) fn example_diagnosis() -> Diagnosis {
         verdict: Verdict::DegradedQuorumKept,
         severity: rrecover_diagnosis::severity::Severity::Warning,
         sentence: "quorum is there, etcd3 is lost".into(),
+        without_etcd: false,
         quorum: Quorum { voters: 3, needed: 2, healthy: 2, present: true },
         findings: vec![
             finding("etcd1", MemberVerdict::Healthy, "it leads"),

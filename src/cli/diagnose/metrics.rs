@@ -44,7 +44,7 @@ impl MetricsArgs {
         let now = jiff::Timestamp::now().as_second();
         let mut metrics = Metrics::new(self.cluster.as_deref(), severity, now);
         if let Some(Diagnosed { diagnosis, status, events, kubernetes, .. }) = diagnosed {
-            if diagnosis.has_etcd() {
+            if !diagnosis.without_etcd {
                 metrics.etcd("main", diagnosis, status);
             }
             if let Some((diagnosis, status)) = events {

@@ -152,7 +152,7 @@ async fn diagnose(
     not_checked.extend(unknown.or(part));
     not_checked.extend(survey.clone().and_then(Result::err));
     // Without quorum, the follower has stopped for a known reason.
-    let judged = survey.as_ref().filter(|_| diagnosis.quorum.present || !diagnosis.has_etcd());
+    let judged = survey.as_ref().filter(|_| diagnosis.quorum.present || diagnosis.without_etcd);
     let backups = judged.map_or_default(|survey| warnings(survey.as_ref().ok(), &session.backups));
     let diagnosed = Diagnosed {
         diagnosis,

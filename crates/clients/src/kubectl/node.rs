@@ -153,7 +153,7 @@ impl Node {
     }
 
     /// Returns the seconds since the kubelet's last heartbeat; negative if the node's clock is ahead.
-    pub fn silence(&self) -> Option<i64> {
+    pub fn seconds_since_heartbeat(&self) -> Option<i64> {
         self.heartbeat.map(|heartbeat| self.seen.as_second() - heartbeat.as_second())
     }
 
@@ -161,13 +161,13 @@ impl Node {
     /// on a dead node while no controller manager runs.
     pub fn ready(&self) -> Result<(), String> {
         self.called_ready()?;
-        match self.silence() {
-            Some(silence) if silence.abs() <= HEARTBEAT => Ok(()),
-            Some(silence) if silence < 0 => Err(format!(
+        match self.seconds_since_heartbeat() {
+            Some(seconds) if seconds.abs() <= HEARTBEAT => Ok(()),
+            Some(seconds) if seconds < 0 => Err(format!(
                 "the node's last heartbeat is {} s in the future: the node's clock is wrong",
-                -silence
+                -seconds
             )),
-            Some(silence) => Err(format!("the last heartbeat was {silence} s ago")),
+            Some(seconds) => Err(format!("the last heartbeat was {seconds} s ago")),
             None => Err("the kubelet has never sent a heartbeat".to_owned()),
         }
     }

@@ -42,7 +42,8 @@ pub(super) fn vetted(view: &EtcdView<'_>, mut draft: DecisionBuilder) -> Outcome
     }
     let names = wanted.consent.confirmed_repairs.iter().chain(unread.iter().map(|it| &it.path));
     let option = confirming(names.map(String::as_str)).unwrap_or_default();
-    let reason = "`--yes` does not confirm a restart with a file that has never run";
+    let reason =
+        "`--yes` does not confirm a restart with a file that the running process has not loaded";
     let refusal = RefusalBuilder::new("I-33", reason)
         .seen(lines)
         .remedy(Remedy::from("to confirm it").by(option));

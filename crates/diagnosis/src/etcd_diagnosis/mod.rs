@@ -21,6 +21,7 @@ pub fn diagnosis(view: &EtcdView<'_>, ways: Vec<Remedy>) -> Diagnosis {
         verdict,
         severity,
         sentence: sentence(view, &options, verdict),
+        without_etcd: !view.has_etcd(),
         quorum: view.quorum,
         findings: view.nodes.iter().map(|node| finding(view, node)).collect(),
         cluster_id: view.cluster_id(),
@@ -196,7 +197,7 @@ fn lost(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> String {
     let data = names(&with_data(view));
     match options.comeback(view) {
         Some(back) => {
-            let come = if back.is_one() { "comes" } else { "come" };
+            let come = if back.one_host_suffices() { "comes" } else { "come" };
             format!("quorum is lost unless {} {come} back; there is data on {data}", back.who())
         }
         None if view.status.unfinished_run().is_some_and(|mark| mark.run != view.wanted.run_id) => {

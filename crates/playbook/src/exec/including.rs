@@ -19,7 +19,7 @@ use crate::template::Scope;
 use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
-/// Includes in includes end here.
+/// The maximum include depth.
 const MAX_DEPTH: usize = 50;
 
 /// What is included, by its rendered name.

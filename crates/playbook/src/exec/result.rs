@@ -144,7 +144,7 @@ impl End {
         let mut registered = registered(&outcome);
         registered.shift_remove("failed");
         registered.insert("skip_reason".into(), json!("Conditional result was False"));
-        // A condition that was written as a boolean is one.
+        // Report literal `true` and `false` as booleans.
         let condition = match &*condition.text {
             "true" => Value::Bool(true),
             "false" => Value::Bool(false),

@@ -100,7 +100,7 @@ impl TemplateError {
         }
     }
 
-    /// The same for the operator, with its place.
+    /// Converts this error to a `Problem` at `location`.
     pub fn problem(&self, location: &Location) -> Problem {
         let problem = Problem::at(location.clone(), self.to_string());
         match self.hint() {

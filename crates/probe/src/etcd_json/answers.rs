@@ -229,11 +229,6 @@ pub fn endpoint_status(stdout: &str) -> Result<Vec<(String, MemberView)>, JsonEr
     Ok(raw.into_iter().map(|one| (one.endpoint, one.status.into())).collect())
 }
 
-/// Reads the gateway's `/v3/maintenance/status`.
-pub fn gateway_status(body: &str) -> Result<MemberView, JsonError> {
-    answer::<RawStatus>("/v3/maintenance/status", body).map(MemberView::from)
-}
-
 #[derive(Deserialize)]
 struct RawHealth {
     #[serde(rename = "endpoint", alias = "Endpoint")]
@@ -268,51 +263,6 @@ pub fn endpoint_health(stdout: &str) -> Result<Vec<EndpointHealth>, JsonError> {
         error: raw.error.filter(|text| !text.is_empty()),
     };
     Ok(raw.into_iter().map(health).collect())
-}
-
-/// etcdctl 3.4 prints `{}` when there is no alarm, so nothing can be asked for here; what else
-/// stands in it gives the answer to another command away.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct RawAlarms {
-    #[serde(default, rename = "header")]
-    _header: Option<Header>,
-    #[serde(default)]
-    alarms: Vec<RawAlarm>,
-}
-
-#[derive(Deserialize)]
-struct RawAlarm {
-    #[serde(default, rename = "memberID", deserialize_with = "unsigned")]
-    member: u64,
-    #[serde(default, deserialize_with = "alarm")]
-    alarm: Option<Alarm>,
-}
-
-fn alarm<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Alarm>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged)]
-    enum Spelling {
-        Number(u64),
-        Name(String),
-    }
-    let spelling = Spelling::deserialize(deserializer)?;
-    match &spelling {
-        Spelling::Number(0) => Ok(None),
-        Spelling::Number(1) => Ok(Some(Alarm::NoSpace)),
-        Spelling::Number(2) => Ok(Some(Alarm::Corrupt)),
-        Spelling::Number(number) => Err(D::Error::custom(format!("unknown alarm {number}"))),
-        Spelling::Name(name) if name == "NONE" => Ok(None),
-        Spelling::Name(name) => alarm_named(name)
-            .map(Some)
-            .ok_or_else(|| D::Error::custom(format!("unknown alarm `{name}`"))),
-    }
-}
-
-/// Reads `etcdctl alarm list -w json` or the gateway's `/v3/maintenance/alarm`: alarms by member.
-pub fn alarm_list(stdout: &str) -> Result<Vec<(u64, Alarm)>, JsonError> {
-    let raw: RawAlarms = answer("alarm list", stdout)?;
-    Ok(raw.alarms.into_iter().filter_map(|one| Some((one.member, one.alarm?))).collect())
 }
 
 #[derive(Deserialize)]

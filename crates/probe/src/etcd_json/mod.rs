@@ -11,9 +11,8 @@ mod number;
 mod tests;
 
 pub use answers::{
-    EndpointHash, EndpointHealth, MemberAdded, MemberList, SnapshotStatus, alarm_list,
-    endpoint_hash_kv, endpoint_health, endpoint_status, gateway_status, member_add, member_list,
-    snapshot_status,
+    EndpointHash, EndpointHealth, MemberAdded, MemberList, SnapshotStatus, endpoint_hash_kv,
+    endpoint_health, endpoint_status, member_add, member_list, snapshot_status,
 };
 pub(crate) use answers::{alarm_in_error, peer_members};
 

@@ -86,8 +86,6 @@ fn the_answer_to_another_command_is_refused() {
     assert!(snapshot_status(MEMBERS).is_err());
     assert!(endpoint_status(MEMBERS).is_err());
     assert!(member_list("[]").is_err());
-    assert!(alarm_list(MEMBERS).is_err());
-    assert!(alarm_list("[]").is_err());
     assert!(member_add(MEMBERS).is_err());
 }
 
@@ -117,11 +115,14 @@ fn status_knows_leader_revision_and_log_position() {
 fn status_without_quorum_has_no_leader_and_says_so() {
     let text = r#"{"header":{"cluster_id":"1","member_id":"2","revision":"31","raft_term":"3"},
         "version":"3.5.30","dbSize":"24576","raftIndex":"38","raftTerm":"3","errors":["etcdserver: no leader"]}"#;
-    let view = gateway_status(text).unwrap();
+    let status = |text: &str| {
+        endpoint_status(&format!(r#"[{{"Endpoint":"a","Status":{text}}}]"#)).unwrap().remove(0).1
+    };
+    let view = status(text);
     assert_eq!(view.leader, None);
     assert_eq!(view.errors, ["etcdserver: no leader"]);
     let zero = text.replace(r#""raftIndex""#, r#""leader":"0","raftIndex""#);
-    assert_eq!(gateway_status(&zero).unwrap().leader, None);
+    assert_eq!(status(&zero).leader, None);
 }
 
 #[test]
@@ -158,27 +159,6 @@ fn an_alarm_is_no_fault_of_whoever_answers() {
     let text =
         r#"[{"endpoint":"e","health":false,"took":"3ms","error":"Active Alarm(s): CORRUPT "}]"#;
     assert!(endpoint_health(text).unwrap()[0].healthy);
-}
-
-#[test]
-fn alarms_are_numbers_or_names() {
-    let text = r#"{"header":{"cluster_id":1},"alarms":[{"memberID":2732228936434120864,"alarm":1},
-        {"memberID":"5","alarm":"CORRUPT"},{"memberID":6,"alarm":2},{"memberID":7,"alarm":"NOSPACE"}]}"#;
-    assert_eq!(
-        alarm_list(text).unwrap(),
-        [
-            (2_732_228_936_434_120_864, Alarm::NoSpace),
-            (5, Alarm::Corrupt),
-            (6, Alarm::Corrupt),
-            (7, Alarm::NoSpace),
-        ]
-    );
-    assert_eq!(alarm_list(r#"{"header":{"cluster_id":1}}"#).unwrap(), []);
-    assert_eq!(alarm_list("{}\n").unwrap(), [], "etcdctl 3.4 prints no header");
-    for alarm in ["3", r#""WAT""#, "-1"] {
-        let text = format!(r#"{{"header":{{"cluster_id":1}},"alarms":[{{"alarm":{alarm}}}]}}"#);
-        assert!(alarm_list(&text).is_err(), "{alarm}");
-    }
 }
 
 #[test]

@@ -89,10 +89,10 @@ impl Task<'_> {
         if node.ready().is_err() {
             return Ok(());
         }
-        let silence = node.silence().unwrap_or_default();
+        let seconds = node.seconds_since_heartbeat().unwrap_or_default();
         Err(ModuleError::Refused {
             reason: format!(
-                "node `{}` is not off: the kubelet reported Ready {silence} s ago",
+                "node `{}` is not off: the kubelet reported Ready {seconds} s ago",
                 self.name
             ),
             hint: "use `state: drained`; or turn the machine off and wait a minute".to_owned(),

@@ -84,7 +84,7 @@ impl Task<'_> {
     ) -> Result<Option<Timestamp>, ModuleError> {
         let Some(now) = node.heartbeat.filter(|_| lacks_cni(node)) else { return Ok(None) };
         // The heartbeat of a kubelet that has only now come back would look like a long wait.
-        let is_recent = node.silence().is_some_and(|it| it.abs() < CNI_NOTICED / 2);
+        let is_recent = node.seconds_since_heartbeat().is_some_and(|it| it.abs() < CNI_NOTICED / 2);
         let Some(since) = since else { return Ok(is_recent.then_some(now)) };
         if now.as_second() - since.as_second() < CNI_NOTICED {
             return Ok(Some(since));

@@ -191,12 +191,14 @@ fn a_container_is_explained_only_by_the_manifest_with_its_data() {
 #[test]
 fn a_record_of_version_1_is_read_and_a_later_one_is_ignored() {
     let stored = r#"{"version":1,"at":7,"pods":{"etcd":{"spec":{"metadata":{"name":"etcd"}},"uid":"a"}},
-        "files":{"/a":{"digest":"b","permissions":["644","root","root"],"written":1,"text":"port: 1","identities":[],"server":null}},
+        "files":{"/a":{"digest":"b","permissions":["644","root","root"],"written":1,"text":"c","identities":[],"server":null}},
         "versions":{"kubelet":"1.36.3"},"data_dir":"/data"}"#;
     let record = Record::parse(stored.as_bytes()).unwrap();
+    // That release kept a bare word, which may be a secret.
+    let masked = format!("{}{:.8}", secrets::REDACTED, digest("c"));
     assert_eq!(
         (record.pods["etcd"].spec.name(), record.files["/a"].text.as_deref()),
-        ("etcd", Some("port: 1"))
+        ("etcd", Some(&*masked))
     );
     assert_eq!(Record::parse(stored.replace("\"version\":1", "\"version\":2").as_bytes()), None);
 }
