@@ -40,7 +40,7 @@ recordings: setup
 	./tools/record.py $${CARGO_TARGET_DIR:-target}/debug/rrecover $(ONLY)
 	$(MAKE) snapshots
 
-# Asks ansible-core about every case and renews the record in tests/answers; `ASK=new` only where there is none.
+# Asks ansible-core about every case and renews the record in tests/fixtures/answers; `ASK=new` only where there is none.
 test-peers: ASK = all
 test-peers: setup
 	RRECOVER_PEERS=$(ASK) cargo test --locked --features test-hosts --no-fail-fast --test playbook_differential \

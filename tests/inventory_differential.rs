@@ -1,5 +1,5 @@
 //! Asks `ansible-inventory` and `ansible --list-hosts` the same questions as [`Inventory`], for every
-//! folder below `tests/inventories`, for our sample inventory, and for the inventories in a checkout of Kubespray.
+//! folder below `tests/fixtures/inventories`, for our sample inventory, and for the inventories in a checkout of Kubespray.
 //!
 //! A case folder holds an inventory and, when it is not called `inventory`, the file `args`: one
 //! option of `ansible-inventory` a line. Paths in it are relative to the folder. The file `patterns`
@@ -93,10 +93,11 @@ impl Case {
 
 /// The case folders, and the sample inventory of this repository.
 fn cases() -> Vec<Case> {
-    let mut folders: Vec<PathBuf> = std::fs::read_dir(repository().join("tests/inventories"))
-        .unwrap()
-        .map(|entry| entry.unwrap().path())
-        .collect();
+    let mut folders: Vec<PathBuf> =
+        std::fs::read_dir(repository().join("tests/fixtures/inventories"))
+            .unwrap()
+            .map(|entry| entry.unwrap().path())
+            .collect();
     folders.sort();
     assert!(folders.len() >= 60, "the corpus has shrunk to {} cases", folders.len());
     let mut cases: Vec<Case> = folders
@@ -417,7 +418,7 @@ fn encrypted_values_are_opened_when_they_are_read_and_never_rendered() {
 
 #[test]
 fn what_stands_in_an_encrypted_file_is_struck_out() {
-    let directory = repository().join("tests/inventories/vault_files");
+    let directory = repository().join("tests/fixtures/inventories/vault_files");
     let redactor = Redactor::default();
     let identities = [Identity::parse("default@password", &directory)];
     let ask = |_: &str| unreachable!();

@@ -1,4 +1,4 @@
-//! Asks ansible-core what it makes of the templates below `tests/template_cases`, and compares
+//! Asks ansible-core what it makes of the templates below `tests/fixtures/template_cases`, and compares
 //! values and types. See the `README.md` there for what a case file holds.
 
 #![cfg_attr(
@@ -33,7 +33,7 @@ struct Case {
 }
 
 fn folder() -> PathBuf {
-    repository().join("tests/template_cases")
+    repository().join("tests/fixtures/template_cases")
 }
 
 fn cases() -> Vec<Case> {

@@ -15,7 +15,7 @@ import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
-RECORDINGS = Path(__file__).resolve().parent.parent / "tests/decisions/recordings"
+RECORDINGS = Path(__file__).resolve().parent.parent / "tests/fixtures/recordings"
 # Seconds for each command. The first Kubernetes has to be built.
 DEADLINE = 3600
 # Gives an etcd without Kubernetes some data to lose, and MicroShift the tools that its operator has to install.

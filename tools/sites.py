@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tries the lab's sites, and records their probes in tests/sites/, where `cargo test --bins sites` judges them.
+"""Tries the lab's sites, and records their probes in tests/fixtures/sites/, where `cargo test --bins sites` judges them.
 
     tools/sites.py RRECOVER SITE[,SITE...]...
 
@@ -16,7 +16,7 @@ import tempfile
 import time
 from pathlib import Path
 
-RECORDINGS = Path(__file__).resolve().parent.parent / "tests/sites"
+RECORDINGS = Path(__file__).resolve().parent.parent / "tests/fixtures/sites"
 # Seconds for each command, and for the controllers to take their Leases after the start.
 DEADLINE, SETTLING = 1800, 60
 FLAGS = "tr '\\0' '\\n' </proc/$(pidof kube-apiserver)/cmdline | sort"

@@ -13,7 +13,8 @@ const MARKUP: &str = r#""><script>document.title='x'</script><img src=x onerror=
 fn reports(home: &tempfile::TempDir) -> [PathBuf; 3] {
     let root = home.path().join(".local/state/rrecover/runs");
     std::fs::create_dir_all(&root).expect("a directory");
-    let recorded = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/8b19e90/runs.tar.gz");
+    let recorded =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released/8b19e90/runs.tar.gz");
     assert!(
         Command::new("tar")
             .arg("-xzf")

@@ -18,14 +18,14 @@ pub(crate) struct Input {
     stand_in: Option<&'static str>,
 }
 
-fn here() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/decisions")
+fn fixtures() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures")
 }
 
 impl Input {
     /// What was recorded in a lab of this distribution.
     pub(crate) fn recorded(distribution: &str) -> Self {
-        Self { directory: here().join("recordings").join(distribution), stand_in: None }
+        Self { directory: fixtures().join("recordings").join(distribution), stand_in: None }
     }
 
     /// The recordings of etcd under systemd, with the deployment, the data directory and the inventory of another
@@ -50,13 +50,14 @@ impl Input {
     /// The inventory, then the groups that are added in this state, then those of a stand-in.
     pub(crate) fn inventories(&self, state: &str) -> Vec<PathBuf> {
         let added = Some(self.directory.join(format!("{state}.ini"))).filter(|file| file.exists());
-        let stand_in = self.stand_in.map(|name| here().join(format!("stand_ins/{name}.ini")));
+        let stand_in = self.stand_in.map(|name| fixtures().join(format!("stand_ins/{name}.ini")));
         let recorded = match self.stand_in {
             // Its variables describe etcd under systemd.
             Some(_) => "inventory/inventory.ini",
             None => "inventory",
         };
-        let worker = self.has_new_worker(state).then(|| here().join("stand_ins/new-worker.ini"));
+        let worker =
+            self.has_new_worker(state).then(|| fixtures().join("stand_ins/new-worker.ini"));
         [self.directory.join(recorded)]
             .into_iter()
             .chain(added)

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 /// A playbook to run.
 pub(crate) struct Case {
-    /// Its path below `tests/playbook_cases`, without the ending.
+    /// Its path below `tests/fixtures/playbook_cases`, without the ending.
     pub(crate) name: String,
     /// The playbook, or a folder with `playbook.yml` and whatever that needs.
     pub(crate) path: PathBuf,
@@ -21,7 +21,7 @@ pub(crate) struct Case {
 impl Case {
     /// Every case, in order.
     pub(crate) fn all() -> Vec<Self> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/playbook_cases");
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/playbook_cases");
         let mut cases = Vec::new();
         for area in folder(&root).into_iter().filter(|path| path.is_dir()) {
             cases.extend(folder(&area).iter().map(|path| Self::read(&root, path)));

@@ -1,8 +1,8 @@
-//! Runs every playbook below `tests/playbook_cases` with us and with ansible-playbook, each against
+//! Runs every playbook below `tests/fixtures/playbook_cases` with us and with ansible-playbook, each against
 //! identical fresh hosts, and compares what was reported, registered, counted and left on the hosts.
 //!
 //! `cargo test -F test-hosts --test playbook_differential -- loops/` runs the cases of one folder. What is
-//! compared, what is not, and how a case is written: `tests/playbook_cases/README.md`. Most of Ansible's
+//! compared, what is not, and how a case is written: `tests/fixtures/playbook_cases/README.md`. Most of Ansible's
 //! answers are on record: see `tests/support/peers.rs`.
 
 mod case;

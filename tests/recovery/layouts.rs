@@ -292,7 +292,8 @@ async fn an_exported_playbook_moves_the_data_that_the_host_has() {
     on(&lab, "node3", "systemctl stop etcd; rm /srv/data/member/snap/db").await;
     lab.groups(&ALL, &["node3"]);
     let playbook =
-        std::path::absolute("tests/released/1b431c5/playbooks/recover-control-plane.yml").unwrap();
+        std::path::absolute("tests/fixtures/released/1b431c5/playbooks/recover-control-plane.yml")
+            .unwrap();
     lab.rrecover(&["play", playbook.to_str().unwrap(), "--yes"]).exits(0);
     assert_whole(&lab).await;
     on(&lab, "node3", "ls /srv/data.rrecover-*/member/wal").await;

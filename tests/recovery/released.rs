@@ -11,19 +11,19 @@ use std::path::Path;
 on_one_version!(an_exported_playbook_recovers_a_host_that_an_old_run_has_marked);
 
 /// A run's events as `KEYS TYPE`, of the same recovery with the same playbook.
-const EVENTS: &str = include_str!("../released/1b431c5/events.txt");
+const EVENTS: &str = include_str!("../fixtures/released/1b431c5/events.txt");
 
 /// Who holds a host.
-const LOCK: &str = include_str!("../released/1b431c5/host/lock");
+const LOCK: &str = include_str!("../fixtures/released/1b431c5/host/lock");
 
 /// The run that restored the member, whose old data is beside the new.
-const RUN: &str = include_str!("../released/1b431c5/host/run");
+const RUN: &str = include_str!("../fixtures/released/1b431c5/host/run");
 
 /// The record of that restore.
-const RESTORED: &str = include_str!("../released/1b431c5/host/restored");
+const RESTORED: &str = include_str!("../fixtures/released/1b431c5/host/restored");
 
 /// The mark of a host that joined.
-const JOINED: &str = include_str!("../released/1b431c5/host/joined");
+const JOINED: &str = include_str!("../fixtures/released/1b431c5/host/joined");
 
 /// The types that each key has; names of hosts and the like count as one.
 fn shape<'t>(events: impl Iterator<Item = &'t str>) -> BTreeMap<String, BTreeSet<String>> {
@@ -90,7 +90,8 @@ async fn an_exported_playbook_recovers_a_host_that_an_old_run_has_marked(version
     assert_eq!(etcd["leftovers"][0]["path"], format!("/var/lib/etcd.rrecover-{run}"));
     lab.exec("node1", "rm -r /var/lib/rrecover/joined /var/lib/rrecover/restored").await.unwrap();
 
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/1b431c5/playbooks");
+    let directory =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released/1b431c5/playbooks");
     let playbook = directory.join("recover-control-plane.yml").display().to_string();
     let play = ["play", &playbook, "--yes", "--output", "json"];
     lab.rrecover(&play).exits(3).says("`node1` is locked by run");

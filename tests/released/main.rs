@@ -1,5 +1,5 @@
-//! What worked with an earlier commit still works (docs/upgrading.md). Each directory here has a commit's name, and
-//! what its build printed, wrote and stored; `tests/recovery/released.rs` does the same on hosts.
+//! What worked with an earlier commit still works (docs/upgrading.md). Each directory in `tests/fixtures/released/` has a
+//! commit's name, and what its build printed, wrote and stored; `tests/recovery/released.rs` does the same on hosts.
 
 mod playbooks;
 mod stored;
@@ -10,7 +10,7 @@ use tempfile::TempDir;
 
 /// Where a commit's files are.
 fn released(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released/1b431c5").join(name)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released/1b431c5").join(name)
 }
 
 /// The binary in this home.

@@ -1,4 +1,4 @@
-//! What ansible-core answered, kept in `tests/answers/`, so that not every run has to ask it again.
+//! What ansible-core answered, kept in `tests/fixtures/answers/`, so that not every run has to ask it again.
 //!
 //! A record only saves time. ansible-core is asked live about a case that is new or whose inputs changed,
 //! about every case that differs from its record, and about a sample that is another one each day.
@@ -45,7 +45,7 @@ pub(crate) struct Records {
 }
 
 impl Records {
-    /// The records in `tests/answers/NAME.jsonl`, of these cases; `tools` are our scripts below
+    /// The records in `tests/fixtures/answers/NAME.jsonl`, of these cases; `tools` are our scripts below
     /// `tests/tools` that ask ansible-core.
     pub(crate) fn open(name: &str, tools: &[&str], cases: Vec<Case>) -> Self {
         let folder = repository().join("tests/tools");
@@ -55,7 +55,7 @@ impl Records {
             "ansible-core": version(&scripts[0]),
             "tools": fingerprint(&folder, &scripts, &Value::Null),
         });
-        let file = repository().join("tests/answers").join(name).with_extension("jsonl");
+        let file = repository().join("tests/fixtures/answers").join(name).with_extension("jsonl");
         let text = std::fs::read_to_string(&file).unwrap_or_default();
         let text = text.replace(CHECKOUT, &repository().display().to_string());
         let mut lines = text.lines().map(|line| {

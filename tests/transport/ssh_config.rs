@@ -142,7 +142,7 @@ fn compare(file: &Path, host: &str, text: &str) {
 
 #[test]
 fn every_case_reads_as_in_openssh() {
-    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/ssh_configs");
+    let cases = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/ssh_configs");
     let copy = tempfile::tempdir().unwrap();
     let mut files = Vec::new();
     for entry in std::fs::read_dir(&cases).unwrap().flatten() {

@@ -1,7 +1,7 @@
 """Breaks labs with faults that are taken from the host, and records what the probe and a client see.
 
 Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --bins sweep` judges the
-recordings in tests/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
+recordings in tests/fixtures/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
 A lab with a past or an unread edit is repaired with `--yes` alone, and compared with its earlier state.
 """
 
@@ -36,7 +36,7 @@ SHAPES = {
     "unread-kubeadm": UnreadKubeadm,
     "unread-k3s": UnreadK3s,
 }
-RECORDINGS = Path(__file__).resolve().parent.parent.parent / "tests/faults"
+RECORDINGS = Path(__file__).resolve().parent.parent.parent / "tests/fixtures/faults"
 CHECKSUM = """find /etc/kubernetes /etc/containerd /etc/systemd/system /etc/etcd.env /etc/ssl/etcd /var/lib/rrecover \
 /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env -type f | sort | xargs cksum"""
 # How often `next:` is followed for one fault.

@@ -40,7 +40,7 @@ mod tests {
 
     /// A recorded probe without quorum, taken now, after a change to the survivor.
     fn probe(change: fn(&mut EtcdHost)) -> ClusterStatus {
-        let recorded = include_str!("../../../tests/decisions/recordings/etcd/quorum-lost.json");
+        let recorded = include_str!("../../../tests/fixtures/recordings/etcd/quorum-lost.json");
         let mut status: ClusterStatus = serde_json::from_str(recorded).unwrap();
         status.observed_at = Timestamp::now().to_string();
         change(

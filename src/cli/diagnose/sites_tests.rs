@@ -18,7 +18,7 @@ struct Recording {
 
 /// Returns the inventory and the probe of the cluster that has this site.
 fn recorded(site: &str) -> (WantedCluster, ClusterStatus) {
-    let files = std::fs::read_dir("tests/sites")
+    let files = std::fs::read_dir("tests/fixtures/sites")
         .unwrap()
         .map(|it| std::fs::File::open(it.unwrap().path()).unwrap());
     let texts =

@@ -93,7 +93,7 @@ fn judged(shape: &'static str, line: &str) -> Judged {
 static ALL: LazyLock<Vec<Judged>> = LazyLock::new(|| {
     let mut all = Vec::new();
     for shape in SHAPES {
-        let file = std::fs::File::open(format!("tests/faults/{shape}.jsonl.gz")).unwrap();
+        let file = std::fs::File::open(format!("tests/fixtures/faults/{shape}.jsonl.gz")).unwrap();
         let mut text = String::new();
         flate2::read::GzDecoder::new(file).read_to_string(&mut text).unwrap();
         all.extend(text.lines().map(|line| judged(shape, line)));
@@ -355,7 +355,8 @@ fn the_sweep_shows_one_cause_on_one_screen() {
 fn the_recorded_repairs_pass_their_comparisons_and_match_the_manual() {
     let manual = std::fs::read_to_string("docs/evidence/reliability.md").unwrap();
     for shape in ["kubeadm-1", "kubeadm-3", "lived-in-1", "lived-in-3"] {
-        let table = std::fs::read_to_string(format!("tests/faults/{shape}-repairs.tsv")).unwrap();
+        let table =
+            std::fs::read_to_string(format!("tests/fixtures/faults/{shape}-repairs.tsv")).unwrap();
         let (mut broken, mut repaired) = (0, 0);
         for row in table.lines() {
             let (breaks, works) = match row.split('\t').collect::<Vec<_>>()[..] {
@@ -385,7 +386,8 @@ fn the_recorded_repairs_pass_their_comparisons_and_match_the_manual() {
 fn no_recovery_has_broken_what_worked_beside_an_unread_edit() {
     let manual = std::fs::read_to_string("docs/evidence/reliability.md").unwrap();
     for shape in ["unread-kubeadm", "unread-k3s"] {
-        let table = std::fs::read_to_string(format!("tests/faults/{shape}-repairs.tsv")).unwrap();
+        let table =
+            std::fs::read_to_string(format!("tests/fixtures/faults/{shape}-repairs.tsv")).unwrap();
         assert_eq!(table.lines().find(|row| !row.ends_with("\tkept")), None);
         let rows = table.lines().count();
         assert!(manual.contains(&format!("| `{shape}` | {rows} of {rows} |")), "{shape}: {rows}");

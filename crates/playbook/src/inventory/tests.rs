@@ -326,7 +326,7 @@ fn a_circle_of_links_is_refused() {
 /// an answer or a list of problems, never a panic.
 #[test]
 fn damaged_files_never_panic() {
-    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/inventories");
+    let corpus = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fixtures/inventories");
     let mut read = 0;
     for case in
         ["comments", "quoting", "typing", "ports", "ranges", "yaml_basic/inventory", "children"]
