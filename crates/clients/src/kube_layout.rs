@@ -31,7 +31,7 @@ pub async fn kube_script(context: &Context, args: &Args) -> Result<HostScript, M
 
 /// Returns [`rrecover_shell::for_kubernetes`] for a step to append to.
 pub fn script_of(layout: &KubeLayout) -> HostScript {
-    HostScript::default().then(&rrecover_shell::for_kubernetes(&layout))
+    HostScript::default().then(&rrecover_shell::for_kubernetes(layout))
 }
 
 /// Returns what is known without asking the host: the task's arguments, what the run's probe has found on the host or

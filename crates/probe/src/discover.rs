@@ -261,7 +261,7 @@ async fn api_servers(
 ) -> Option<Vec<String>> {
     let script = format!(
         "{}kubectl --kubeconfig {} --request-timeout 5s get --raw /api/v1/namespaces/default/endpoints/kubernetes",
-        rrecover_shell::for_kubernetes(&layout),
+        rrecover_shell::for_kubernetes(layout),
         quote(&layout.kubelet_kubeconfig)
     );
     let command = Command::new(script).run_as(run_as).deadline(ProbeLimits::default().host);

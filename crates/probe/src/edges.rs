@@ -68,7 +68,7 @@ async fn attempt_of(
     clients: Vec<Client>,
     server: &str,
 ) -> Option<Zeroizing<String>> {
-    let mut text = script::prelude(limits) + &rrecover_shell::for_kubernetes(&layout);
+    let mut text = script::prelude(limits) + &rrecover_shell::for_kubernetes(layout);
     let patience = (limits.host.as_secs() / 4).max(2).to_string();
     text += &variables(&[("patience", patience.as_str()), ("server", server)]);
     text += include_str!("edges.sh");

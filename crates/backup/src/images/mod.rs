@@ -44,7 +44,7 @@ pub(super) struct Export<'a> {
 impl<'a> Export<'a> {
     /// Lists the images of the host's containers and static pods, and fetches the layers that containerd has discarded.
     pub(super) async fn prepare(host: &'a Host, layout: &KubeLayout) -> Result<Self, String> {
-        let script = rrecover_shell::for_kubernetes(&layout) + "client=\n" + IMAGES;
+        let script = rrecover_shell::for_kubernetes(layout) + "client=\n" + IMAGES;
         Self::with(host, script, layout.pods.iter().any(is_of_kubeadm)).await
     }
 

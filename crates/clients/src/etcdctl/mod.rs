@@ -98,7 +98,7 @@ pub fn script_of(
     args: &Args,
 ) -> Result<HostScript, ModuleError> {
     let script =
-        rrecover_shell::for_etcd(&layout, &paths(context, args)?, context.connection.host());
+        rrecover_shell::for_etcd(layout, &paths(context, args)?, context.connection.host());
     // A check writes nothing, not even a copy of the binaries in etcd's image.
     let supply = if context.check { "" } else { "supply_programs" };
     Ok(HostScript::default().then(&script).then(supply))

@@ -10,7 +10,7 @@ use crate::severity::Severity;
 use crate::verdict::Verdict;
 
 /// The state of etcd as a whole.
-pub fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
+pub(crate) fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict {
     if view.split_brain() {
         return Verdict::SplitBrain;
     }
@@ -48,7 +48,7 @@ pub fn verdict(view: &EtcdView<'_>, options: &QuorumOptions<'_, '_>) -> Verdict 
 }
 
 /// How urgent etcd's state is. `ways` are the remedies that the diagnosis advises.
-pub fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity {
+pub(crate) fn severity(view: &EtcdView<'_>, verdict: Verdict, ways: &[Remedy]) -> Severity {
     let diverged = view.nodes.iter().any(|node| !node.differs_from.is_empty());
     let endangered =
         diverged || view.is_emptied() || !view.alarms().is_empty() || !view.full_disks().is_empty();

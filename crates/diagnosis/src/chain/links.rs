@@ -89,7 +89,7 @@ pub(super) const CHAIN: &[(Link, Check, &[Link])] = &[
     (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
 ];
 
-impl<'a> Host<'a> {
+impl Host<'_> {
     pub(super) fn check(&self, check: &Check) -> Option<State> {
         match check {
             Check::Host(check) => check(self),

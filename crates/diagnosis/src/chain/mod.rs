@@ -1,6 +1,6 @@
 //! Finds the causes of a failure by checking, in order, everything that a working Kubernetes API depends on.
 //!
-//! [`CHAIN`] is that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
+//! `links` has that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
 //! it depends on is broken too: then it is a consequence. `summary` turns the result into a verdict and advice, and
 //! `repair` finds the change that repairs a cause. Repairs go back to what `reference` says that the host last ran.
 
@@ -14,7 +14,7 @@ mod edges;
 mod etcd;
 mod evidence;
 pub mod finding;
-pub mod health;
+pub(crate) mod health;
 mod host;
 mod kills;
 mod known_errors;

@@ -3,7 +3,7 @@
 mod components;
 pub mod endpoint;
 #[cfg(test)]
-pub mod tests;
+mod tests;
 mod unlisted_etcd;
 mod upkeep;
 mod verdict;

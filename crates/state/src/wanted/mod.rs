@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 pub const INITIAL_CLUSTER: [&str; 2] = ["etcd_initial_cluster_state", "etcd_initial_cluster_token"];
 
 /// The operator's request: the desired state of the cluster, read from the inventory and the extra variables.
-#[expect(clippy::struct_excessive_bools, reason = "each is a choice of its own")]
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WantedCluster {
     /// Every host of `etcd` and `broken_etcd`, in the inventory's order, `etcd` first.

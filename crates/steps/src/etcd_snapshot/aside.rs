@@ -25,7 +25,7 @@ pub async fn snapshot_of_aside<E, F: Future<Output = Result<Output, E>>>(
     as_root: impl Fn(String) -> F,
 ) -> Result<String, E> {
     let script = HostScript::default()
-        .then(&rrecover_shell::for_etcd(&layout, paths, host))
+        .then(&rrecover_shell::for_etcd(layout, paths, host))
         .then(LISTENER)
         .set("data_dir", &layout.data_dir)
         .set("run", run)

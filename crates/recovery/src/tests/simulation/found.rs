@@ -108,6 +108,8 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         history.events.extend(faults(3, after).events);
         history
     };
+    let unreadable_and_alone =
+        [Hide(2, Fact::Database), Stop(1), Force(2), Partition(2), Restart(2), Stop(2)];
     for history in [
         // Nothing was advised for hosts that are all gone.
         faults(1, &[Destroy(0)]),
@@ -159,20 +161,9 @@ fn histories_that_broke_an_invariant_no_longer_do() {
         // Such a member was started beside a quorum whose members were unreadable, and when its own database was.
         faults(3, &[Force(2), Hide(0, Fact::Members), Force(0), Restart(0), Stop(2)]),
         faults(3, &[Hide(2, Fact::Database), Force(2), Partition(2), Restart(2), Stop(2)]),
-        faults(3, &[Hide(2, Fact::Database), Stop(1), Force(2), Partition(2), Restart(2), Stop(2)]),
+        faults(3, &unreadable_and_alone),
         // A refused run had removed the setting, which was the only evidence.
-        faults(
-            3,
-            &[
-                Omit(0),
-                Hide(2, Fact::Database),
-                Stop(1),
-                Force(2),
-                Partition(2),
-                Restart(2),
-                Stop(2),
-            ],
-        ),
+        faults(3, &[&[Omit(0)], &unreadable_and_alone[..]].concat()),
         // A torn database cannot serve, so it must not keep the others from being started.
         faults(3, &[MarkBroken(0), Force(1), Stop(2), PowerOff(0), TearDatabase(1)]),
         // A torn database was given up with "none expected": beside a new cluster, beside a quorum with an emptied disk,

@@ -51,6 +51,7 @@ impl Identity {
 
 impl File {
     /// Returns the file at `path` as a record keeps it.
+    #[must_use]
     pub fn masked(&self, path: &str) -> Self {
         let Some(text) = self.text.as_deref().filter(|_| !is_pem(path)).map(masked_text) else {
             return self.clone();

@@ -168,6 +168,7 @@ impl PodSpec {
     }
 
     /// Returns the pod with these flags of the first container set. `None` removes a flag.
+    #[must_use]
     pub fn with_flags(&self, flags: &IndexMap<String, Option<String>>) -> Self {
         let mut words = arguments(self.container());
         words.retain(|word| flag(word).is_none_or(|(name, _)| !flags.contains_key(name)));
