@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tries the lab's sites, and records their probes in tests/fixtures/sites/, where `cargo test --bins sites` judges them.
+"""Tries the lab's sites, and records their probes in tests/fixtures/sites/ for `cargo test --bins sites`.
 
     tools/sites.py RRECOVER SITE[,SITE...]...
 
