@@ -136,7 +136,7 @@ fn rebound(urls: &str, address: &str) -> Result<String, String> {
 /// Splits a URL into scheme, host (an IPv6 address keeps its brackets) and the rest, such as `:2380`.
 pub(crate) fn split(url: &str) -> Result<(&str, &str, &str), String> {
     let Url { scheme, address, host, rest, .. } = Url::split(url);
-    if scheme.is_empty() || host.is_empty() {
+    if scheme.is_empty() || host.is_empty() || host.starts_with('[') != host.ends_with(']') {
         return Err(format!("`{url}` is not a URL with a host"));
     }
     Ok((scheme, host, &url[url.len() - rest.len() - address.len() + host.len()..]))
