@@ -110,7 +110,7 @@ fn facts(sections: &Sections<'_>) -> Facts {
     let file = |(name, lines): (&str, &[&str])| {
         let (permissions, content) = lines.split_first()?;
         let permissions: Vec<String> = permissions.split(' ').map(str::to_owned).collect();
-        let file = File::new(STANDARD.decode(content.concat()).ok()?, permissions.try_into().ok());
+        let file = File::new(&STANDARD.decode(content.concat()).ok()?, permissions.try_into().ok());
         Some((name.strip_prefix("file ")?.to_owned(), file))
     };
     let mut facts = Facts {

@@ -34,13 +34,14 @@ pub struct UnitFacts {
     pub pid: Option<u32>,
 }
 
+/// The first of 256 private-use characters that stand for single bytes, so that an edit keeps every other byte.
+const RAW_BYTES: u32 = 0x10_ff00;
+
 /// A file on a host. It may hold secrets, so `Debug` leaves out its content.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct File {
-    /// The file's content; empty for a binary.
+    /// The file's content; empty for a binary. A byte that is not UTF-8 is a private-use character, see [`RAW_BYTES`].
     pub text: String,
-    /// The content as it was read.
-    original: Vec<u8>,
     /// The file's octal mode, owner and group; `None` if the file does not exist yet.
     pub permissions: Option<[String; 3]>,
 }
@@ -53,18 +54,27 @@ impl std::fmt::Debug for File {
 
 impl File {
     /// Creates a file from content in any ASCII-compatible encoding.
-    pub fn new(bytes: Vec<u8>, permissions: Option<[String; 3]>) -> Self {
-        Self { text: String::from_utf8_lossy(&bytes).into_owned(), original: bytes, permissions }
+    pub fn new(bytes: &[u8], permissions: Option<[String; 3]>) -> Self {
+        let mut text = String::with_capacity(bytes.len());
+        for chunk in bytes.utf8_chunks() {
+            text.push_str(chunk.valid());
+            text.extend(
+                chunk.invalid().iter().filter_map(|it| char::from_u32(RAW_BYTES + u32::from(*it))),
+            );
+        }
+        Self { text, permissions }
     }
 
-    /// Returns the content to write. A line that was not edited keeps its bytes, also if they are not UTF-8.
+    /// Returns the content in its original encoding.
     pub fn bytes(&self) -> Vec<u8> {
-        let original = self.original.split(|byte| *byte == b'\n');
-        let original: std::collections::HashMap<_, _> =
-            original.map(|it| (String::from_utf8_lossy(it), it)).collect();
-        let lines =
-            self.text.split('\n').map(|it| original.get(it).copied().unwrap_or(it.as_bytes()));
-        lines.collect::<Vec<_>>().join(&b'\n')
+        let mut bytes = Vec::with_capacity(self.text.len());
+        for character in self.text.chars() {
+            match u32::from(character).checked_sub(RAW_BYTES).and_then(|it| u8::try_from(it).ok()) {
+                Some(byte) => bytes.push(byte),
+                None => bytes.extend(character.encode_utf8(&mut [0; 4]).bytes()),
+            }
+        }
+        bytes
     }
 }
 

@@ -41,7 +41,7 @@ impl Manifest {
             return Ok(None);
         };
         let path = absolute("manifest_dir", &String::from_utf8_lossy(path))?;
-        Ok(Some(Self { path, file: File::new(text.to_vec(), None), in_use: state == b"in-use" }))
+        Ok(Some(Self { path, file: File::new(text, None), in_use: state == b"in-use" }))
     }
 
     /// Returns the manifest of a joining member: a copy of that of `peer`, unless the host has one. Either is adapted if it
@@ -53,8 +53,10 @@ impl Manifest {
             let theirs = Self::find(&host, etcdctl::on_host(&host, args).await?).await?;
             let text = theirs.map(|it| it.file.bytes()).filter(|text| !text.is_empty());
             let none = || ModuleError::Failed(format!("`{peer}` has no manifest of etcd to copy"));
-            file =
-                File::new(text.ok_or_else(none)?, Some(["600", "root", "root"].map(str::to_owned)));
+            file = File::new(
+                &text.ok_or_else(none)?,
+                Some(["600", "root", "root"].map(str::to_owned)),
+            );
         }
         let identity =
             Identity::of(args, vec![(peer.to_owned(), context.connection.host().to_owned())])?;

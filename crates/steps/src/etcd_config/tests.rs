@@ -9,7 +9,7 @@ use serde_json::json;
 /// The configuration of a host with this environment file.
 fn of(text: &str) -> Configuration {
     let mut facts = Facts::default();
-    facts.files.insert("/etc/etcd.env".to_owned(), File::new(text.into(), None));
+    facts.files.insert("/etc/etcd.env".to_owned(), File::new(text.as_bytes(), None));
     Configuration::find(&facts, &EtcdPaths::default())
 }
 

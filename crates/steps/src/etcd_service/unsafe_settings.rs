@@ -25,7 +25,7 @@ pub(super) async fn remove(
     let found = find(context, args, on_host).await?;
     if !context.check && !found.is_empty() {
         for source in found.iter().filter(|source| source.is_file()) {
-            let file = File::new(source.text.clone().into_bytes(), None);
+            let file = File::new(source.text.as_bytes(), None);
             write(context, args, &source.name, &file, Kept::ByName).await?;
         }
         let reload = "systemctl unset-environment ETCD_FORCE_NEW_CLUSTER ETCD_INITIAL_CLUSTER_STATE && \

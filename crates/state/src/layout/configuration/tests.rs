@@ -12,7 +12,7 @@ const TOKEN: &str = "ETCD_INITIAL_CLUSTER_TOKEN";
 fn facts(files: &[(&str, &str)]) -> Facts {
     let mut facts = Facts { hostname: "node1.example".to_owned(), ..Facts::default() };
     for (path, text) in files {
-        facts.files.insert((*path).to_owned(), File::new(text.as_bytes().to_vec(), None));
+        facts.files.insert((*path).to_owned(), File::new(text.as_bytes(), None));
         let name = path.split_once("systemd/system/").and_then(|it| it.1.split_once(".service"));
         if let Some((name, _)) = name {
             let unit = UnitFacts { files: Vec::new(), pid: Some(7) };
@@ -275,9 +275,9 @@ fn the_default_of_red_hats_package_is_not_a_member() {
 
 #[test]
 fn a_file_in_latin_1_keeps_its_bytes() {
-    let mut file = File::new(b"# caf\xe9\nA=1\n".to_vec(), None);
-    file.text = file.text.replace("A=1", "A=2\nB=3");
-    assert_eq!(file.bytes(), b"# caf\xe9\nA=2\nB=3\n");
+    let mut file = File::new(b"# \xe9\n# \xe8\nA=1 # caf\xe9 \xc3\xa9\n", None);
+    file.text = file.text.replace("A=1", "A=2");
+    assert_eq!(file.bytes(), b"# \xe9\n# \xe8\nA=2 # caf\xe9 \xc3\xa9\n");
 }
 
 /// Seeded: whatever a host has in its files, reading and editing end without a panic.
