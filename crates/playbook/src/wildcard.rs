@@ -6,13 +6,12 @@ use glob::Pattern;
 pub(crate) fn wildcard(text: &str) -> Pattern {
     let mut chars: Vec<char> = text.chars().collect();
     chars.dedup_by(|one, other| (*one, *other) == ('*', '*'));
-    loop {
-        match Pattern::new(&String::from_iter(&chars)) {
-            Ok(pattern) => return pattern,
-            // Only such a `[` is left to fail.
-            Err(error) => drop(chars.splice(error.pos..=error.pos, "[[]".chars())),
-        }
-    }
+    Pattern::new(&String::from_iter(&chars)).unwrap_or_else(|error| {
+        // Only such a `[` is left to fail, and no later one can be closed either.
+        let (before, rest) = chars.split_at(error.pos);
+        let escaped = String::from_iter(before) + &String::from_iter(rest).replace('[', "[[]");
+        Pattern::new(&escaped).unwrap_or_default()
+    })
 }
 
 #[cfg(test)]
@@ -34,6 +33,8 @@ mod tests {
             ("[[", "[[", true),
             ("[]", "[]", true),
             ("[!]", "[!]", true),
+            ("[][*", "[][a", true),
+            ("[ab][[", "b[[", true),
             (r"a\*", r"a\b", true),
         ] {
             assert_eq!(wildcard(pattern).matches(text), expected, "{pattern} {text}");
