@@ -56,8 +56,9 @@ pub fn decode(bytes: &[u8]) -> Result<String, Undecodable> {
 /// The same, and how it was stored.
 pub fn decode_with_form(bytes: &[u8]) -> Result<(String, Form), Undecodable> {
     let (text, encoding, is_malformed) = UTF_8.decode(bytes);
-    if is_malformed {
-        let before = text.split(char::REPLACEMENT_CHARACTER).next().unwrap_or_default();
+    // UTF-16 without a mark is valid UTF-8, with zeros that no text has.
+    if is_malformed || text.contains('\0') {
+        let before = text.split([char::REPLACEMENT_CHARACTER, '\0']).next().unwrap_or_default();
         return Err(Undecodable::after(before, encoding.name()));
     }
     let carriage_returns = text.contains('\r') && !text.contains('\n');
@@ -141,6 +142,7 @@ mod tests {
         for (bytes, line, column) in [
             (b"a\nb\xe4".to_vec(), 2, 2),
             (b"a\rb\xe4".to_vec(), 2, 2),
+            (b"a\0b\0".to_vec(), 1, 2),
             (b"a\r\nb\xe4".to_vec(), 2, 2),
             (b"\xff\xfea\0\n\0\0\xd8".to_vec(), 2, 1),
             (b"\xff\xfea\0\n".to_vec(), 1, 2),
