@@ -251,7 +251,7 @@
         - name: Stop if too few can start
           fail:
             msg: only {{ able | length }} of {{ cluster.etcd.promised | length }} members can start
-          when: able | length * 2 <= cluster.etcd.promised | length
+          when: able | length < cluster.etcd.promised_quorum
           vars:
             able: >-
               {{ cluster.etcd.promised | map(attribute='host') | map('extract', hostvars)

@@ -64,9 +64,8 @@ impl Run {
             wanted.saved_files = Some(files);
             self.session.add_evidence(pool, wanted, &mut status, u64::MAX).await;
         }
-        let mut plays = self.playbooks.iter().flat_map(Playbook::plays);
-        wanted.without_repairs =
-            !plays.any(|it| it.hosts.value.to_string().contains("cluster.repairs"));
+        let mut tasks = self.playbooks.iter().flat_map(Playbook::plays).flat_map(|it| it.tasks());
+        wanted.without_repairs = !tasks.any(|task| task.module == "host_repair");
         let wanted = &*wanted;
         super::wanted::warn_of_unknown(wanted, &status);
         let silent = maybe_off(wanted, &status);

@@ -56,6 +56,7 @@ impl DecisionBuilder {
     pub(super) fn decision(mut self, diagnosis: Diagnosis) -> Decision {
         self.etcd.action = Some(self.action);
         self.etcd.quorum = diagnosis.quorum;
+        self.etcd.promised_quorum = rrecover_state::quorum::needed(self.etcd.promised.len());
         Decision {
             diagnosis,
             action: self.action,

@@ -72,6 +72,9 @@ pub struct EtcdDecision {
     pub standalone: Vec<JoiningNode>,
     /// The members that the cluster must have at the end of the run.
     pub promised: Vec<JoiningMember>,
+    /// How many of `promised` form a quorum.
+    #[serde(default)]
+    pub promised_quorum: usize,
     /// The reachable members whose `/etc/etcd.env` is updated at the end of the run. Pods are left out: an update
     /// would restart etcd, which reads the configured member list only when it has no data.
     pub converge: Vec<String>,
