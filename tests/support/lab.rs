@@ -1,7 +1,7 @@
 //! Labs for tests: named after the test process, and gone when the test ends however it ends.
 
 use clap::ValueEnum as _;
-use rrecover_lab::{Flavour, Lab, Spec};
+use rrecover_lab::{Flavour, HostTools, Lab, Spec};
 use std::cell::RefCell;
 use std::fs::File;
 use std::ops::{Deref, DerefMut};
@@ -40,7 +40,10 @@ pub(crate) async fn boot(tag: &str, spec: Spec) -> TestLab {
     let machine = reserve_machine(has_pods && !is_limited);
     let directory = tempfile::tempdir().unwrap();
     let name = format!("test-{tag}-{}", std::process::id());
-    let spec = Spec { name, directory: Some(directory.path().join("lab")), ..spec };
+    let forced = std::env::var("RRECOVER_HOST_TOOLS").ok();
+    let host_tools =
+        forced.map_or(spec.host_tools, |name| HostTools::from_str(&name, false).unwrap());
+    let spec = Spec { name, directory: Some(directory.path().join("lab")), host_tools, ..spec };
     let kubernetes = spec.kubernetes.as_ref().and(spec.kubernetes_release.to_possible_value());
     println!("lab: etcd {}", spec.etcd_version.number());
     if let Some(version) = kubernetes {

@@ -1,7 +1,7 @@
 //! Builds the host image: a minimal Debian with systemd, OpenSSH and sudo, and without Python.
 
 use super::process::Process;
-use super::{LabError, cache, debian, prerequisites};
+use super::{HostTools, LabError, cache, debian, prerequisites};
 use std::path::Path;
 use std::time::Duration;
 
@@ -15,17 +15,19 @@ const BUILD: Duration = Duration::from_mins(15);
 
 /// The name of the image that a lab's hosts boot from, after making sure that it is there.
 pub async fn need() -> Result<String, LabError> {
-    with_packages(&[]).await
+    with(&[], HostTools::default()).await
 }
 
-/// The same with more packages. The name holds a hash of the recipe: a changed recipe is a new image.
-pub(super) async fn with_packages(more: &[&str]) -> Result<String, LabError> {
-    let packages = [&[PACKAGES], more].concat().join(",");
-    let name = format!("rrecover-lab:{}", cache::key(&[SUITE, &packages, FINISH]));
+/// The same with more packages and other tools. The name holds a hash of the recipe: a changed recipe is a new image.
+pub(super) async fn with(more: &[&str], tools: HostTools) -> Result<String, LabError> {
+    let packages = [&[PACKAGES], more, tools.packages()].concat().join(",");
+    let (finish, binaries) = (FINISH.to_owned() + tools.setup(), tools.binaries().await?);
+    let built = binaries.as_deref().and_then(Path::file_name).unwrap_or_default().to_string_lossy();
+    let name = format!("rrecover-lab:{}", cache::key(&[SUITE, &packages, &finish, &built]));
     if !exists(&name).await? {
         let _lock = cache::lock().await?;
         if !exists(&name).await? {
-            build(&name, &packages).await?;
+            build(&name, &packages, &finish, binaries.as_deref()).await?;
         }
     }
     Ok(name)
@@ -36,7 +38,12 @@ async fn exists(name: &str) -> Result<bool, LabError> {
     Ok(!images.trim().is_empty())
 }
 
-async fn build(name: &str, packages: &str) -> Result<(), LabError> {
+async fn build(
+    name: &str,
+    packages: &str,
+    finish: &str,
+    binaries: Option<&Path>,
+) -> Result<(), LabError> {
     if !prerequisites::is_root() {
         return Err(LabError::NotRoot { what: "the lab's host image".to_owned() });
     }
@@ -46,7 +53,12 @@ async fn build(name: &str, packages: &str) -> Result<(), LabError> {
     let work = cache::workbench()?;
     let root = work.path().join("root");
     bootstrap(&root, packages).await?;
-    Process::new("chroot").arg(&root).args(["sh", "-s"]).input(FINISH).output().await?;
+    if let Some(binaries) = binaries {
+        let to = root.join("opt/host-tools");
+        Process::new("cp").arg("-r").arg(binaries).arg(&to).output().await?;
+        Process::new("chmod").arg("755").arg(to).output().await?;
+    }
+    Process::new("chroot").arg(&root).args(["sh", "-s"]).input(finish.to_owned()).output().await?;
     import(&root, &work.path().join("root.tar"), name).await
 }
 

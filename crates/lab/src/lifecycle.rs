@@ -32,10 +32,8 @@ impl Lab {
         need_empty(&directory)?;
         let image = image::need().await?;
         let artefacts = Box::pin(Artefacts::need(&spec, &image)).await?;
-        let image = match spec.kubespray {
-            Some(_) => image::with_packages(kubespray::PACKAGES).await?,
-            None => image,
-        };
+        let packages = if spec.kubespray.is_some() { kubespray::PACKAGES } else { &[] };
+        let image = image::with(packages, spec.host_tools).await?;
         let name = spec.name.clone();
         match boot(spec, &directory, image, &artefacts).await {
             Ok(lab) => Ok(lab),

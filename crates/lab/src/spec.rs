@@ -1,6 +1,6 @@
 //! Defines and validates the spec of a lab.
 
-use super::{Choices, ContainerdRelease, KubernetesRelease, LabError, kube, programs};
+use super::{Choices, ContainerdRelease, HostTools, KubernetesRelease, LabError, kube, programs};
 use serde::{Deserialize, Serialize};
 use std::path::PathBuf;
 
@@ -193,6 +193,9 @@ pub struct Spec {
     pub events: bool,
     /// Whose layout it has.
     pub flavour: Flavour,
+    /// The hosts' shell and basic tools.
+    #[serde(default)]
+    pub host_tools: HostTools,
     /// Whether sudo asks for a password (it is then in the file `become-password`).
     pub sudo_password: bool,
     /// Whether hosts and what runs on them use IPv6 alone.
@@ -222,6 +225,7 @@ impl Spec {
             data: DataDirectory::Plain,
             events: false,
             flavour: Flavour::Kubespray,
+            host_tools: HostTools::default(),
             sudo_password: false,
             ipv6: false,
             subnet: None,

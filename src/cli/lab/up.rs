@@ -4,7 +4,7 @@ use super::Which;
 use clap::{Args, ValueEnum};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_lab::{
-    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Flavour, Kubernetes,
+    Access, Choices, ContainerdRelease, DataDirectory, EtcdVersion, Flavour, HostTools, Kubernetes,
     KubernetesRelease, Kubespray, Lab, LabError, Runtime, Spec, render_status,
 };
 use std::path::PathBuf;
@@ -174,6 +174,9 @@ pub(crate) struct UpArgs {
     /// Run the members in Docker, as with Kubespray's `etcd_deployment_type: docker`
     #[arg(long, conflicts_with = "stacked_etcd")]
     pub in_docker: bool,
+    /// The hosts' shell and basic tools
+    #[arg(long, value_enum, value_name = "TOOLS", default_value_t)]
+    pub host_tools: HostTools,
     /// Make sudo require a password, which is in DIR/become-password
     #[arg(long)]
     pub sudo_password: bool,
@@ -247,6 +250,7 @@ impl UpArgs {
             data,
             events: self.events,
             flavour,
+            host_tools: self.host_tools,
             sudo_password: self.sudo_password,
             ipv6: self.ipv6,
             subnet: Some(self.subnet).filter(|subnet| subnet != "auto"),
@@ -320,7 +324,7 @@ mod tests {
     #[test]
     fn every_option_of_up_reaches_the_spec() {
         let options = "--name x --dir /d --etcd 5 --spare 2 --etcd-version 3.4 --data-size 256m \
-                       --events --in-docker --sudo-password --ipv6 --subnet 10.1.2.0/24";
+                       --events --in-docker --host-tools bash --sudo-password --ipv6 --subnet 10.1.2.0/24";
         let expected = Spec {
             name: "x".to_owned(),
             directory: Some("/d".into()),
@@ -338,6 +342,7 @@ mod tests {
             data: DataDirectory::Sized("256m".to_owned()),
             events: true,
             flavour: Flavour::Docker,
+            host_tools: HostTools::Bash,
             sudo_password: true,
             ipv6: true,
             subnet: Some("10.1.2.0/24".to_owned()),
