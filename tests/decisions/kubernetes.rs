@@ -28,7 +28,7 @@ fn is_node(status: &ClusterStatus, name: &str) -> bool {
 fn addresses(status: &ClusterStatus) -> Vec<String> {
     let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let urls: std::collections::BTreeSet<_> =
-        hosts.flat_map(|etcd| etcd.peer_views.keys()).collect();
+        hosts.flat_map(|etcd| etcd.peers.views.keys()).collect();
     let address = |url: &String| url.replace("https://", "").replace(":2379", "");
     urls.into_iter().take(3).map(address).collect()
 }

@@ -27,7 +27,7 @@ fn told<'a>(
     asks: usize,
     asked: usize,
 ) -> &'a PeerAnswer {
-    &etcd(status, &cluster.nodes[asks].host).peer_answers[&cluster.nodes[asked].peer_url]
+    &etcd(status, &cluster.nodes[asks].host).peers.answers[&cluster.nodes[asked].peer_url]
 }
 
 #[tokio::test]
@@ -71,10 +71,10 @@ async fn a_peer_key_of_another_certificate_is_noticed() {
     for version in one_version() {
         let cluster = with_own_peer_certificate(version);
         let node = &cluster.nodes[2];
-        assert!(etcd(&cluster.observe(Way::Tunnel).await, &node.host).peer_key_matches);
+        assert!(etcd(&cluster.observe(Way::Tunnel).await, &node.host).peers.key_matches);
         let other = Path::new(&cluster.nodes[0].paths.cert_dir).join("member-node1-key.pem");
         std::fs::copy(other, Path::new(&node.paths.data_dir).with_file_name("peer.key")).unwrap();
-        assert!(!etcd(&cluster.observe(Way::Tunnel).await, &node.host).peer_key_matches);
+        assert!(!etcd(&cluster.observe(Way::Tunnel).await, &node.host).peers.key_matches);
     }
 }
 

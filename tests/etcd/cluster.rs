@@ -205,7 +205,7 @@ ETCD_PEER_CLIENT_CERT_AUTH=true
             let view = if node.host == host {
                 Some(&seen.own_view)
             } else {
-                seen.peer_views.get(&node.client_url)
+                seen.peers.views.get(&node.client_url)
             };
             view.is_none_or(|view| view.as_ref().is_ok_and(is_whole))
         };

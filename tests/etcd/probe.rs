@@ -43,7 +43,7 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
                 assert_eq!(seen.tools.etcdutl.is_some(), version != "3.4");
                 let config = seen.config.as_ref().unwrap();
                 assert_eq!((&config.name, config.initial_cluster.len()), (&node.name, 3));
-                let stored = seen.stored_members.as_ref().map(Vec::len);
+                let stored = seen.stored.members.as_ref().map(Vec::len);
                 assert_eq!(stored, (version < "3.6").then_some(3), "{way:?}");
 
                 let view = seen.own_view.as_ref().unwrap();
@@ -57,8 +57,8 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
                 let own = members.iter().find(|member| member.id == view.member_id).unwrap();
                 assert_eq!((&own.name, &own.peer_urls[0]), (&node.name, &node.peer_url));
                 assert_eq!(members.len(), 3);
-                assert_eq!(seen.peer_views.len(), 2, "all but its own");
-                for (url, peer) in &seen.peer_views {
+                assert_eq!(seen.peers.views.len(), 2, "all but its own");
+                for (url, peer) in &seen.peers.views {
                     assert_ne!(url, &node.client_url);
                     assert_eq!(peer.as_ref().unwrap().cluster_id, view.cluster_id);
                 }
@@ -111,7 +111,7 @@ async fn a_lone_survivor_still_says_who_its_members_are() {
                 let seen = etcd(&status, dead);
                 assert!(seen.own_view.is_err());
                 assert!(matches!(seen.data.content, DataContent::Present { .. }));
-                assert!(seen.peer_views[&url].is_ok(), "it reaches the survivor");
+                assert!(seen.peers.views[&url].is_ok(), "it reaches the survivor");
             }
         }
         assert!(!in_time("it answers", async || access.health(&url).await.ok()).await);
@@ -212,7 +212,7 @@ async fn a_living_member_that_the_inventory_does_not_know_is_heard_and_stays() {
         let pool = Pool::of(known.iter().map(|node| host(&node.host, way)).collect());
         let status = cluster.look(&pool, &targets).await;
         for node in known {
-            let views = &etcd(&status, &node.host).peer_views;
+            let views = &etcd(&status, &node.host).peers.views;
             assert!(views[&cluster.nodes[2].client_url].is_ok(), "{way:?}: {views:?}");
         }
         let decision = decide(&wanted, &status).unwrap();
@@ -329,7 +329,8 @@ async fn looking_writes_nothing() {
     for way in [Way::Tunnel, Way::Forbidden] {
         let status = cluster.observe(way).await;
         let seen = etcd(&status, "node1");
-        let mut left: Vec<_> = seen.leftovers.iter().map(|one| (one.kind, &*one.run)).collect();
+        let mut left: Vec<_> =
+            seen.marks.leftovers.iter().map(|one| (one.kind, &*one.run)).collect();
         left.sort_by_key(|(_, run)| *run);
         let (aside, restored) = (LeftoverKind::Aside, LeftoverKind::Restored);
         assert_eq!(left, [(aside, "01A"), (restored, "01B"), (aside, "01D")]);

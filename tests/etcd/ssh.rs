@@ -107,7 +107,7 @@ async fn members_are_seen_through_sshd_whether_it_forwards_or_not() {
             assert!(own.linearizable_read, "{version} {host}");
             assert_eq!(own.members.as_ref().unwrap().len(), 3);
             // Its host does not answer, but its member does.
-            assert!(seen.peer_views[unseen].as_ref().unwrap().linearizable_read);
+            assert!(seen.peers.views[unseen].as_ref().unwrap().linearizable_read);
         }
         for host in ["node3", "node4"] {
             let reach = &status.hosts[host].reach;

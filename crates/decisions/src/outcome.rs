@@ -14,7 +14,11 @@ use rrecover_state::wanted::WantedCluster;
 pub fn outcome(wanted: &WantedCluster, status: &ClusterStatus) -> Vec<String> {
     let (mut wanted, mut status) = (wanted.clone(), status.clone());
     // This run completes any unfinished run.
-    status.hosts.values_mut().flat_map(|host| &mut host.etcd).for_each(|etcd| etcd.last_run = None);
+    status
+        .hosts
+        .values_mut()
+        .flat_map(|host| &mut host.etcd)
+        .for_each(|etcd| etcd.marks.last_run = None);
     let mut removed = None;
     if let Goal::Remove(removal) | Goal::Replace(removal) = wanted.goal.clone() {
         let view = EtcdView::new(&wanted, &status);

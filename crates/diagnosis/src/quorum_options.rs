@@ -88,7 +88,7 @@ impl<'p, 'a> QuorumOptions<'p, 'a> {
         let replicas = Replica::all(view.status);
         let removed: Vec<u64> = replicas
             .clone()
-            .flat_map(|one| &one.etcd.progress)
+            .flat_map(|one| &one.etcd.stored.progress)
             .flat_map(|at| at.removed.clone())
             .collect();
         let mut counted = replicas.filter(|one| here.iter().any(|host| host == one.host));
@@ -270,13 +270,14 @@ pub fn is_survivor(node: &EtcdNode<'_>) -> bool {
             | MemberVerdict::Unknown
             | MemberVerdict::NotAMember
     );
-    fit && node.etcd().filter(|etcd| !(etcd.has_data() && etcd.database_damaged)).is_some_and(
-        |etcd| {
+    fit && node
+        .etcd()
+        .filter(|etcd| !(etcd.has_data() && etcd.stored.database_damaged))
+        .is_some_and(|etcd| {
             etcd.has_data()
                 || (etcd.has_left(LeftoverKind::Aside) && !has_unread_copy(node))
                 || etcd.has_left(LeftoverKind::Restored)
-        },
-    )
+        })
 }
 
 /// Returns the members and hosts that can be restored from. If the membership is known, hosts outside it are excluded,
@@ -296,9 +297,12 @@ pub fn survivors<'p, 'a>(view: &'p EtcdView<'a>) -> Vec<&'p EtcdNode<'a>> {
 pub fn has_unread_copy(node: &EtcdNode<'_>) -> bool {
     node.etcd().filter(|etcd| !etcd.has_data() && etcd.cut_off_run().is_none()).is_some_and(
         |etcd| {
-            let aside = etcd.leftovers.iter().filter(|left| left.kind == LeftoverKind::Aside);
+            let aside = etcd.marks.leftovers.iter().filter(|left| left.kind == LeftoverKind::Aside);
             let newest = aside.max_by_key(|left| &left.run).map(|left| &left.path);
-            etcd.copies.iter().any(|copy| Some(&copy.path) == newest && copy.revision.is_none())
+            etcd.marks
+                .copies
+                .iter()
+                .any(|copy| Some(&copy.path) == newest && copy.revision.is_none())
         },
     )
 }
@@ -307,9 +311,9 @@ pub fn has_unread_copy(node: &EtcdNode<'_>) -> bool {
 fn has_readable_database(node: &EtcdNode<'_>) -> bool {
     node.verdict == MemberVerdict::StorageLost
         && node.etcd().is_some_and(|etcd| {
-            etcd.log_signs.contains(&LogSign::DiskBroken)
+            etcd.log.signs.contains(&LogSign::DiskBroken)
                 && etcd.data_revision().is_some()
-                && !etcd.database_damaged
+                && !etcd.stored.database_damaged
         })
 }
 

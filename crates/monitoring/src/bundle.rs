@@ -58,10 +58,10 @@ impl Bundle {
             scrubber.learn(name, &json!(setting.value));
         }
         for facts in status.hosts.values().flat_map(HostStatus::facts) {
-            let files = facts.files.values().filter(|it| it.identities.is_empty());
+            let files = facts.inputs.files.values().filter(|it| it.identities.is_empty());
             let texts = files.filter_map(|it| it.text.as_ref());
             texts.for_each(|text| scrubber.learn_configuration(text));
-            for pod in facts.manifests.iter().filter_map(|it| it.spec.as_ref()) {
+            for pod in facts.pods.manifests.iter().filter_map(|it| it.spec.as_ref()) {
                 scrubber.learn_configuration(&pod.manifest());
             }
         }

@@ -6,6 +6,7 @@ use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_formats::kube_object::versions;
 use rrecover_ssh::{Command, Connection, Input, RunAs, files};
+use rrecover_state::kube::facts::ApiFacts;
 use rrecover_state::kube::facts::NodeFacts;
 use rrecover_state::kube::last_ran::{Mirror, Objects};
 use rrecover_state::kube::status::KubeHost;
@@ -41,7 +42,7 @@ impl ApiServer {
         run_as: Option<RunAs>,
         kube: &KubeHost,
     ) -> Option<Self> {
-        Self::with(connection, run_as, kube, &kube.facts.kubectl)
+        Self::with(connection, run_as, kube, &kube.facts.api.kubectl)
     }
 
     /// Like [`Self::new`], but also takes the API server in a server of k3s, RKE2 or k0s.
@@ -50,7 +51,7 @@ impl ApiServer {
         run_as: Option<RunAs>,
         kube: &KubeHost,
     ) -> Option<Self> {
-        let NodeFacts { kubectl, server_kubectl, .. } = &*kube.facts;
+        let NodeFacts { api: ApiFacts { kubectl, server_kubectl, .. }, .. } = &*kube.facts;
         Self::with(
             connection,
             run_as,

@@ -98,7 +98,7 @@ async fn with_server(
 
 /// Makes sure that a server lists itself: it need not be a node or have a member, and its API may be down.
 fn add_server(found: &mut Discovered, kube: &KubeHost) {
-    let name = kube.node.clone().unwrap_or_else(|| kube.facts.hostname.clone());
+    let name = kube.node.clone().unwrap_or_else(|| kube.facts.system.hostname.clone());
     found.known.nodes = true;
     if !kube.api.iter().flatten().any(|it| it.nodes.is_some()) {
         found.gaps.push("the agents are missing: no API server answers here".to_owned());
@@ -240,7 +240,7 @@ fn add_endpoint(found: &mut Discovered, kube: &KubeHost) {
         let named = [host_of(&layout.api_endpoint), host_of(&layout.admin_endpoint)];
         let named = named.into_iter().filter(|it| it.parse::<IpAddr>().is_ok());
         found.endpoint = named.map(str::to_owned).chain(facts.resolves_to.clone()).collect();
-        found.endpoint.retain(|address| !kube.facts.addresses.contains(address));
+        found.endpoint.retain(|address| !kube.facts.system.addresses.contains(address));
         found.virtual_addresses.clone_from(&facts.virtual_addresses);
     } else if let Some(address) = own_address(kube).filter(|_| kube.proxy_upstreams.is_some()) {
         found.own.push(address.clone());

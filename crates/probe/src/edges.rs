@@ -57,7 +57,7 @@ pub async fn try_as_kubelet(
         attempt_of(connection, run_as, (layout, &ProbeLimits::patient()), kubelet, url).await?;
     let mut facts = NodeFacts::default();
     read(layout, &output, &mut facts);
-    facts.broken_edges.pop()
+    facts.edges.broken_edges.pop()
 }
 
 /// Runs `edges.sh` for these clients. Unless `server` is empty, it replaces the URL in their kubeconfigs.
@@ -151,7 +151,7 @@ pub(super) fn read(layout: &KubeLayout, output: &str, facts: &mut NodeFacts) {
         unchecked.shift_remove(&key);
         let (client, file) = key;
         if let Some(stage) = stage {
-            facts.broken_edges.push(BrokenEdge {
+            facts.edges.broken_edges.push(BrokenEdge {
                 client,
                 file,
                 url: redact_quote(url),
@@ -159,13 +159,14 @@ pub(super) fn read(layout: &KubeLayout, output: &str, facts: &mut NodeFacts) {
                 error,
             });
         } else if *outcome == "ok" {
-            facts.working_edges.push(file);
+            facts.edges.working_edges.push(file);
         }
     }
-    facts.unchecked_edges = unchecked.into_iter().map(|((client, _), why)| (client, why)).collect();
+    facts.edges.unchecked_edges =
+        unchecked.into_iter().map(|((client, _), why)| (client, why)).collect();
     // The attempts run in parallel.
-    facts.broken_edges.sort_by(|a, b| (&a.file, &a.url).cmp(&(&b.file, &b.url)));
-    facts.working_edges.sort();
+    facts.edges.broken_edges.sort_by(|a, b| (&a.file, &a.url).cmp(&(&b.file, &b.url)));
+    facts.edges.working_edges.sort();
 }
 
 fn stage(outcome: &str, error: &str) -> Option<Stage> {
@@ -200,7 +201,11 @@ mod tests {
         let counts = |section: &str| {
             let mut facts = NodeFacts::default();
             read(&layout, &format!("== begin\n{section}\n== end\n"), &mut facts);
-            [facts.working_edges.len(), facts.broken_edges.len(), facts.unchecked_edges.len()]
+            [
+                facts.edges.working_edges.len(),
+                facts.edges.broken_edges.len(),
+                facts.edges.unchecked_edges.len(),
+            ]
         };
         assert_eq!(counts(""), [0, 0, 1]);
         for (result, expected) in [

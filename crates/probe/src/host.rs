@@ -15,6 +15,10 @@ use rrecover_ssh::{Connection, RunAs, TransportError};
 use rrecover_state::env_file::EnvFile;
 use rrecover_state::layout::Layout;
 use rrecover_state::paths::Deployment;
+use rrecover_state::status::LogFacts;
+use rrecover_state::status::PeerFacts;
+use rrecover_state::status::RunMarks;
+use rrecover_state::status::StoredFacts;
 use rrecover_state::status::{
     DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, SalvageMarks,
     Tools, Unit, beside_data,
@@ -148,30 +152,25 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unit,
         enabled,
         running_for: running_for(sections.lines("unit")),
-        crash,
-        database_damaged,
-        salvage_marks: history::salvage_marks(&sections),
         facts: Box::new(node::read(&sections, &IndexMap::new())),
         config: settings.as_ref().map(|settings| config(settings, &sections)),
         data,
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
-        peer_key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
-        log_signs,
-        leftovers: leftovers(sections.lines("leftovers")),
-        restored: history::restored(sections.lines("restored")),
-        undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
-        recovered_by: recovered_by(sections.lines("joined")),
-        locked: sections.get("locked").is_some(),
-        served_other_data: sections.get("served_other_data").is_some(),
-        slow_disk: log::slow_disk(&sections.lines("slow").concat()),
-        told_operator: sections.get("told").is_some(),
-        is_starting_server: sections.get("server_start").is_some(),
-        moved: moved(sections.lines("moved")),
         certificates: certificates::read(sections.lines("certificates")).0,
-        copies: if is_usable { Vec::new() } else { history::copies(sections.lines("copies")) },
         unsafe_settings: history::unsafe_settings(&sections),
-        last_run: history::last_run(&sections),
+        log: LogFacts {
+            crash,
+            signs: log_signs,
+            served_other_data: sections.get("served_other_data").is_some(),
+            slow_disk: log::slow_disk(&sections.lines("slow").concat()),
+        },
+        stored: StoredFacts { database_damaged, ..StoredFacts::default() },
+        marks: marks(&sections, is_usable),
+        peers: PeerFacts {
+            key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
+            ..PeerFacts::default()
+        },
         ..EtcdHost::default()
     };
     let programs = sections.lines("tools").iter().find_map(|line| line.strip_prefix("in "));
@@ -186,6 +185,23 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unanswered: Vec::new(),
         data_seen: sections.get("data").is_some(),
     })
+}
+
+/// Parses what earlier runs have left. Copies of the data matter only if the host's own is not usable.
+fn marks(sections: &Sections<'_>, is_usable: bool) -> RunMarks {
+    RunMarks {
+        salvage_marks: history::salvage_marks(sections),
+        leftovers: leftovers(sections.lines("leftovers")),
+        restored: history::restored(sections.lines("restored")),
+        undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
+        recovered_by: recovered_by(sections.lines("joined")),
+        locked: sections.get("locked").is_some(),
+        told_operator: sections.get("told").is_some(),
+        is_starting_server: sections.get("server_start").is_some(),
+        moved: moved(sections.lines("moved")),
+        copies: if is_usable { Vec::new() } else { history::copies(sections.lines("copies")) },
+        last_run: history::last_run(sections),
+    }
 }
 
 /// Compares the midpoint of the host's two timestamps with `our_ms`, so the script's duration does not matter.

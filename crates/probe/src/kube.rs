@@ -48,7 +48,7 @@ pub(super) async fn look(
         reaches(connection, api_servers, limits.host / 2)
     );
     let mut host = KubeHost { reaches, ..host.map_err(|error| error.to_string())? };
-    host.facts.unreachable = unreachable(connection, &host, limits.host / 4).await;
+    host.facts.edges.unreachable = unreachable(connection, &host, limits.host / 4).await;
     Ok(host)
 }
 

@@ -243,7 +243,7 @@ async fn ask_the_unasked(
     let views = join_all(ways.iter().map(|(_, access)| access.views(&urls))).await;
     for ((name, _), views) in ways.iter().zip(views) {
         if let Some(etcd) = hosts.get_mut(name).and_then(|host| host.etcd.as_mut()) {
-            etcd.peer_views.extend(urls.iter().cloned().zip(views));
+            etcd.peers.views.extend(urls.iter().cloned().zip(views));
         }
     }
 }
@@ -252,7 +252,7 @@ async fn ask_the_unasked(
 fn unasked(hosts: &IndexMap<String, HostStatus>, targets: &[ProbeHost]) -> Vec<String> {
     let etcds = hosts.values().filter_map(|host| host.etcd.as_ref());
     let views: Vec<&MemberView> = etcds
-        .flat_map(|etcd| etcd.own_view.iter().chain(etcd.peer_views.values().flatten()))
+        .flat_map(|etcd| etcd.own_view.iter().chain(etcd.peers.views.values().flatten()))
         .collect();
     let silent = |member: &&Member| views.iter().all(|view| view.member_id != member.id);
     let asked = |url: &String| {
@@ -383,12 +383,12 @@ async fn ask_from(access: &EtcdAccess, look: host::Look, target: &ProbeHost) -> 
         access.peer_answers(&known),
         stored::members(access, database, access.deadline),
     );
-    asked.stored_members = stored;
+    asked.stored.members = stored;
     Box::pin(stored::read_idle_data(&mut asked, access, &target.name, access.deadline)).await;
-    asked.peer_answers.extend(answers);
+    asked.peers.answers.extend(answers);
     // Also checks members that joined after this host's configuration was written.
     let more = unasked_peers(&asked);
-    asked.peer_answers.extend(access.peer_answers(&more).await);
+    asked.peers.answers.extend(access.peer_answers(&more).await);
     size_up(&mut asked, look.quota, access, target).await;
     asked
 }
@@ -418,12 +418,12 @@ fn other_peers(etcd: &EtcdHost) -> Vec<String> {
 fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
     let Ok(own) = &etcd.own_view else { return Vec::new() };
     let answers = |member: &&Member| {
-        let mut views = etcd.peer_views.values().flatten();
+        let mut views = etcd.peers.views.values().flatten();
         member.id != own.member_id && views.any(|view| view.member_id == member.id)
     };
     let members = own.members.iter().flatten().filter(answers);
     let mut urls: Vec<String> = members.flat_map(|member| member.peer_urls.clone()).collect();
-    urls.retain(|url| !etcd.peer_answers.keys().any(|asked| same_url(asked, url)));
+    urls.retain(|url| !etcd.peers.answers.keys().any(|asked| same_url(asked, url)));
     urls
 }
 
@@ -451,12 +451,12 @@ async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost
     etcd.own_view = first_answer(views);
     if etcd.own_view.is_err() && etcd.running_for.is_some() {
         let url = etcd.config.iter().flat_map(|config| &config.peer_urls).next();
-        etcd.peer_list = match url {
+        etcd.peers.list = match url {
             Some(url) => access.peer_list(url).await,
             None => None,
         };
     }
-    etcd.peer_views = peers.into_iter().zip(peer_views).collect::<IndexMap<_, _>>();
+    etcd.peers.views = peers.into_iter().zip(peer_views).collect::<IndexMap<_, _>>();
     etcd
 }
 

@@ -11,6 +11,12 @@ use rrecover_state::kube::by_hand::added_by_hand;
 use rrecover_state::kube::endpoint::{
     EndpointFacts, control_plane_endpoint, etcd_endpoints, kube_vip_address,
 };
+use rrecover_state::kube::facts::ApiFacts;
+use rrecover_state::kube::facts::CriFacts;
+use rrecover_state::kube::facts::InputFacts;
+use rrecover_state::kube::facts::KubeadmFacts;
+use rrecover_state::kube::facts::PodFacts;
+use rrecover_state::kube::facts::SystemFacts;
 use rrecover_state::kube::facts::{DryRun, EMPTY, Listener, MISSING, NOT_EXECUTABLE, NodeFacts};
 use rrecover_state::kube::last_ran::PodSpec;
 use rrecover_state::kube::manifest::PodManifest;
@@ -36,56 +42,44 @@ const DAMAGE: [(&str, &str); 7] = [
 
 /// Parses the facts of a node. `processes` has the names of the running control plane processes.
 pub(super) fn read(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -> NodeFacts {
-    let (host, files) = (sections.lines("host"), sections.lines("files"));
-    let mut damaged = IndexMap::new();
-    for (word, damage) in DAMAGE {
-        for path in values(files, word) {
-            damaged.entry(path.to_owned()).or_insert_with(|| damage.to_owned());
-        }
-    }
-    let changed = values(files, "changed").filter_map(|line| {
-        let (seconds, path) = line.split_once(' ')?;
-        Some((path.to_owned(), seconds.parse().ok()?))
-    });
-    let errors = sections.lines("kubelet_errors").iter().filter_map(|line| log::message(line));
+    let host = sections.lines("host");
     let webhooks = sections.lines("webhooks").iter().filter_map(|line| line.split_once('\t'));
     NodeFacts {
-        hostname: value(host, "name").unwrap_or_default().to_lowercase(),
-        now: value(host, "now").and_then(|now| now.parse().ok()).unwrap_or_default(),
-        uptime: value(host, "up").and_then(|seconds| seconds.parse().ok()),
-        addresses: all(host, "address"),
-        read_only: all(host, "read_only"),
-        unmounted: values(host, "unmounted")
-            .filter_map(|it| it.split_once(' '))
-            .map(|(point, file)| (point.to_owned(), file.to_owned()))
-            .collect(),
-        upgrades: values(host, "package").filter_map(upgrade).collect(),
         runtime: service(sections.lines("runtime")),
-        cri_error: value(sections.lines("runtime"), "cri").and_then(quoted),
-        etcd_error: sections.lines("no_etcd").first().map(|line| redact_quote(line)),
-        cri_unasked: value(sections.lines("runtime"), "unasked").is_some(),
-        lacks_sandbox_image: value(sections.lines("runtime"), "lacks_sandbox").map(str::to_owned),
-        lacks_images: all(sections.lines("runtime"), "lacks_image"),
-        runtime_database: node_state::runtime_database(sections),
-        state_files: node_state::files(sections),
-        stops: node_state::stops(sections),
-        has_containers: !sections.lines("containers").is_empty(),
         etcd: service(sections.lines("etcd_unit")),
-        upgrading: value(host, "upgrading").is_some(),
         kubelet: service(sections.lines("kubelet")),
         server: super::server::read(sections),
-        kubelet_errors: errors.map(|error| redact_quote(&error)).collect(),
-        saved_manifests: manifests(sections, "copy "),
-        exits: container_exits(sections, processes),
-        damaged,
-        changed: changed.collect(),
-        unreachable: IndexMap::new(),
-        listeners: sections.lines("listeners").iter().filter_map(|line| listener(line)).collect(),
-        admin_error: admin_error(sections),
-        lacks_kubeadm_config: sections.lines("super_admin").concat().contains("(NotFound)"),
-        write: sections.get("write").map(dry_run),
-        webhooks: webhooks.map(|(hook, of)| (hook.to_owned(), of.to_lowercase())).collect(),
-        ..for_repairs(sections)
+        system: system(sections),
+        cri: CriFacts {
+            error: value(sections.lines("runtime"), "cri").and_then(quoted),
+            unasked: value(sections.lines("runtime"), "unasked").is_some(),
+            lacks_sandbox_image: value(sections.lines("runtime"), "lacks_sandbox")
+                .map(str::to_owned),
+            lacks_images: all(sections.lines("runtime"), "lacks_image"),
+            runtime_database: node_state::runtime_database(sections),
+            has_containers: !sections.lines("containers").is_empty(),
+        },
+        pods: pods(sections, processes),
+        inputs: inputs(sections),
+        kubeadm: KubeadmFacts {
+            upgrading: value(host, "upgrading").is_some(),
+            lacks_kubeadm_config: sections.lines("super_admin").concat().contains("(NotFound)"),
+            ..KubeadmFacts::default()
+        },
+        api: ApiFacts {
+            admin_error: admin_error(sections),
+            write: sections.get("write").map(dry_run),
+            webhooks: webhooks.map(|(hook, of)| (hook.to_owned(), of.to_lowercase())).collect(),
+            token_keys: super::files::token_keys(&sections.lines("token_keys").concat()),
+            revision: super::objects::revision(sections),
+            kubectl: sections.lines("kubectl").iter().map(ToString::to_string).collect(),
+            server_kubectl: sections
+                .lines("server_kubectl")
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        },
+        ..NodeFacts::default()
     }
 }
 
@@ -102,16 +96,22 @@ pub(super) fn with_pods(
         .split(|it: char| !it.is_alphanumeric() && !"-_".contains(it));
     let configured: Vec<&str> = words.chain(sections.lines("configured").iter().copied()).collect();
     NodeFacts {
-        added_by_hand: added_by_hand(layout.read_pods(), &configured),
-        has_kubeadm_config: stored.is_some(),
-        etcd_endpoints: stored.as_deref().map_or_default(etcd_endpoints),
         endpoint: endpoint(sections, stored.as_deref(), layout),
-        static_pod_path: layout.static_pod_path.clone(),
-        manifests: layout.read_pods().to_vec(),
-        stale_pods: stale(sections.lines("kubeconfig_readers"), facts.now)
-            .into_iter()
-            .map(|it| it.name)
-            .collect(),
+        kubeadm: KubeadmFacts {
+            added_by_hand: added_by_hand(layout.read_pods(), &configured),
+            has_kubeadm_config: stored.is_some(),
+            etcd_endpoints: stored.as_deref().map_or_default(etcd_endpoints),
+            ..facts.kubeadm
+        },
+        pods: PodFacts {
+            static_pod_path: layout.static_pod_path.clone(),
+            manifests: layout.read_pods().to_vec(),
+            stale_pods: stale(sections.lines("kubeconfig_readers"), facts.system.now)
+                .into_iter()
+                .map(|it| it.name)
+                .collect(),
+            ..facts.pods
+        },
         ..facts
     }
 }
@@ -132,11 +132,34 @@ fn endpoint(sections: &Sections<'_>, stored: Option<&str>, layout: &KubeLayout) 
     }
 }
 
-/// Parses the facts with which repairs are planned and compared.
-fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
+/// Parses what the host says about its operating system.
+fn system(sections: &Sections<'_>) -> SystemFacts {
+    let host = sections.lines("host");
     let pair = |(a, b): (&str, &str)| (a.to_owned(), b.to_owned());
     let versions = sections.lines("versions").iter().flat_map(|line| line.split(' '));
     let versions = versions.filter_map(|it| Some((it.split_once(':')?.0, it.split_once('=')?.1)));
+    SystemFacts {
+        hostname: value(host, "name").unwrap_or_default().to_lowercase(),
+        now: value(host, "now").and_then(|now| now.parse().ok()).unwrap_or_default(),
+        uptime: value(host, "up").and_then(|seconds| seconds.parse().ok()),
+        addresses: all(host, "address"),
+        read_only: all(host, "read_only"),
+        unmounted: values(host, "unmounted")
+            .filter_map(|it| it.split_once(' '))
+            .map(|(point, file)| (point.to_owned(), file.to_owned()))
+            .collect(),
+        upgrades: values(host, "package").filter_map(upgrade).collect(),
+        listeners: sections.lines("listeners").iter().filter_map(|line| listener(line)).collect(),
+        has_swap: value(sections.lines("host"), "swap").is_some(),
+        versions: versions.filter(|(name, _)| *name != "kubeadm").map(pair).collect(),
+        machine: all(sections.lines("host"), "machine").join(" "),
+    }
+}
+
+/// Parses the state of the static pods' files and containers.
+fn pods(sections: &Sections<'_>, processes: &IndexMap<String, i64>) -> PodFacts {
+    let pair = |(a, b): (&str, &str)| (a.to_owned(), b.to_owned());
+    let errors = sections.lines("kubelet_errors").iter().filter_map(|line| log::message(line));
     let times = sections
         .all()
         .filter(|(name, _)| *name == "times")
@@ -156,19 +179,13 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
             (uid.to_owned(), value(sections.lines(name), "written")?.parse().ok()?),
         ))
     });
-    NodeFacts {
-        has_swap: value(sections.lines("host"), "swap").is_some(),
+    PodFacts {
+        etcd_error: sections.lines("no_etcd").first().map(|line| redact_quote(line)),
+        stops: node_state::stops(sections),
+        kubelet_errors: errors.map(|error| redact_quote(&error)).collect(),
+        saved_manifests: manifests(sections, "copy "),
+        exits: container_exits(sections, processes),
         etcd_stopped: value(sections.lines("host"), "etcd_stopped").is_some(),
-        versions: versions.filter(|(name, _)| *name != "kubeadm").map(pair).collect(),
-        machine: all(sections.lines("host"), "machine").join(" "),
-        token_keys: super::files::token_keys(&sections.lines("token_keys").concat()),
-        api_revision: super::objects::revision(sections),
-        encryption_keys: sections
-            .lines("encryption_keys")
-            .iter()
-            .map(ToString::to_string)
-            .collect(),
-        files: super::files::read(sections),
         resolved: values(sections.lines("files"), "resolved")
             .filter_map(|it| it.split_once(' '))
             .map(pair)
@@ -177,9 +194,33 @@ fn for_repairs(sections: &Sections<'_>) -> NodeFacts {
         logged_pods: logged.collect(),
         moved_manifests: manifests(sections, "moved "),
         times: times.collect(),
-        kubectl: sections.lines("kubectl").iter().map(ToString::to_string).collect(),
-        server_kubectl: sections.lines("server_kubectl").iter().map(ToString::to_string).collect(),
-        ..NodeFacts::default()
+        ..PodFacts::default()
+    }
+}
+
+/// Parses the state of the files that services and static pods read.
+fn inputs(sections: &Sections<'_>) -> InputFacts {
+    let files = sections.lines("files");
+    let mut damaged = IndexMap::new();
+    for (word, damage) in DAMAGE {
+        for path in values(files, word) {
+            damaged.entry(path.to_owned()).or_insert_with(|| damage.to_owned());
+        }
+    }
+    let changed = values(files, "changed").filter_map(|line| {
+        let (seconds, path) = line.split_once(' ')?;
+        Some((path.to_owned(), seconds.parse().ok()?))
+    });
+    InputFacts {
+        state_files: node_state::files(sections),
+        damaged,
+        changed: changed.collect(),
+        encryption_keys: sections
+            .lines("encryption_keys")
+            .iter()
+            .map(ToString::to_string)
+            .collect(),
+        files: super::files::read(sections),
     }
 }
 

@@ -51,7 +51,7 @@ pub(super) async fn add(
         read_hashes(&mut voters).await;
     }
     for etcd in hosts.values_mut().filter_map(|host| host.etcd.as_mut()) {
-        for view in etcd.own_view.iter_mut().chain(etcd.peer_views.values_mut().flatten()) {
+        for view in etcd.own_view.iter_mut().chain(etcd.peers.views.values_mut().flatten()) {
             let Some(voter) = voters.iter().find(|voter| voter.is(view)) else { continue };
             view.sample = Some(voter.sample.clone());
             // Overwrites values read at different times: under heavy writes, the first member read would seem to lag.
@@ -71,7 +71,7 @@ fn voters<'a>(
     let (mut answers, mut own) = (Vec::new(), Vec::new());
     for (name, access) in ways {
         let Some(etcd) = hosts.get(name).and_then(|host| host.etcd.as_ref()) else { continue };
-        for (url, view) in &etcd.peer_views {
+        for (url, view) in &etcd.peers.views {
             answers.extend(view.iter().map(|view| (access, url.clone(), view)));
         }
         let target = targets.iter().find(|target| target.name == *name);

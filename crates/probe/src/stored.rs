@@ -84,19 +84,19 @@ pub(super) async fn read_idle_data(
         let read = tokio::time::timeout(deadline * COMMANDS_PER_READ, read);
         if let Ok(Some((progress, members))) = read.await {
             *revision = (*revision).max(Some(progress.revision));
-            (etcd.progress, etcd.stored_members) = (Some(progress), Some(members));
+            (etcd.stored.progress, etcd.stored.members) = (Some(progress), Some(members));
         }
     }
     let has_quorum = etcd.own_view.as_ref().is_ok_and(|view| view.linearizable_read);
     if let (DataContent::Present { db_bytes, .. }, false) = (&etcd.data.content, has_quorum) {
         let path = format!("{}/member/snap/db", etcd.data.path);
         let file = File::of(access, &path, *db_bytes);
-        etcd.data_time = tokio::time::timeout(deadline, file.time()).await.ok().flatten();
+        etcd.stored.data_time = tokio::time::timeout(deadline, file.time()).await.ok().flatten();
     }
     // Reads the newest copies first, so that only the oldest lack a revision if time runs out.
-    etcd.copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
+    etcd.marks.copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
     let end = tokio::time::Instant::now() + deadline;
-    for copy in &mut etcd.copies {
+    for copy in &mut etcd.marks.copies {
         let inside = if copy.kind == "directory" { "/member/snap/db" } else { "" };
         let path = format!("{}{inside}", copy.path);
         let read = progress_of(&*access.connection, access.run_as.clone(), &path);

@@ -125,14 +125,15 @@ fn data_that_nothing_runs_on_shows_its_revision() {
 
 #[test]
 fn the_mark_of_the_run_that_made_a_member_is_read() {
-    let run = |lines: &str| seen("joined", lines).recovered_by;
+    let run = |lines: &str| seen("joined", lines).marks.recovered_by;
     assert_eq!(run("|01ABC https://10.0.0.1:2380\n").as_deref(), Some("01ABC"));
     assert_eq!(run(""), None);
 }
 
 #[test]
 fn the_record_of_a_restore_says_what_it_was_made_from() {
-    let record = |from: &str| seen("restored", &format!("|mine-rr-01ABC\n|17\n|{from}\n")).restored;
+    let record =
+        |from: &str| seen("restored", &format!("|mine-rr-01ABC\n|17\n|{from}\n")).marks.restored;
     let restored = |snapshot| RestoreRecord {
         members: Vec::new(),
         bump_revision: None,
@@ -151,7 +152,7 @@ fn the_record_of_a_restore_says_what_it_was_made_from() {
     assert_eq!(record(together), Some(two.clone()));
     let raised = RestoreRecord { bump_revision: Some(9), ..two };
     assert_eq!(record(&format!("{together}\n|9")), Some(raised));
-    assert_eq!(seen("restored", "").restored, None);
+    assert_eq!(seen("restored", "").marks.restored, None);
 }
 
 #[test]
@@ -201,6 +202,7 @@ fn leftovers_are_known_by_their_run_newest_last() {
         "|restored 30 /var/lib/etcd.new-01B\n|aside 10 /var/lib/etcd/rrecover-01A\n\
          |aside 20 /var/lib/etcd.rrecover-01B\n",
     )
+    .marks
     .leftovers;
     let short: Vec<_> = found.iter().map(|one| (one.kind, one.run.as_str())).collect();
     assert_eq!(
@@ -385,7 +387,7 @@ async fn data_behind_a_link_and_a_manifest_in_another_place_are_found() {
     let seen = look_here(paths).await;
     assert_eq!(seen.manifest, Some(path("pods/etcd.yaml")));
     assert_eq!(seen.data.directory(), path("disk/etcd"));
-    let mut left: Vec<String> = seen.leftovers.into_iter().map(|one| one.path).collect();
+    let mut left: Vec<String> = seen.marks.leftovers.into_iter().map(|one| one.path).collect();
     left.sort();
     assert_eq!(left, [path("disk/etcd.rrecover-01A"), path("disk/etcd/rrecover-01B")]);
 }

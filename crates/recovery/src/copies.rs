@@ -50,8 +50,9 @@ impl Session {
         if hosts().any(|etcd| etcd.own_view.as_ref().is_ok_and(|view| view.linearizable_read)) {
             return;
         }
-        let has_data = hosts()
-            .any(|etcd| etcd.own_view.is_ok() || (etcd.has_data() && !etcd.database_damaged));
+        let has_data = hosts().any(|etcd| {
+            etcd.own_view.is_ok() || (etcd.has_data() && !etcd.stored.database_damaged)
+        });
         let (key, mut found) = (
             self.backups.key_file().filter(|_| self.backups.path != Path::new("")),
             self.survey().await.cloned(),

@@ -164,7 +164,7 @@ async fn other_encryption(
     let joins =
         |host: &String| decision.kube.iter().flat_map(|it| &it.joining).any(|it| it.host == *host);
     for (name, host) in status.hosts.iter().filter(|(name, _)| !joins(name)) {
-        let Some(pod) = host.kube().and_then(|it| api_server(&it.facts.manifests)) else {
+        let Some(pod) = host.kube().and_then(|it| api_server(&it.facts.pods.manifests)) else {
             continue;
         };
         let (place, own) = if let Some(path) = encryption::configuration(pod) {

@@ -104,7 +104,7 @@ async fn from_database(pool: &Pool, status: &ClusterStatus, most_bytes: u64) -> 
         let etcd = host.etcd.as_ref()?;
         let is_large = matches!(etcd.data.content, DataContent::Present { db_bytes, .. } if db_bytes > most_bytes);
         let found = host.evidence().and_then(|it| DataDirectory::newest(it.data_directories.as_ref()?));
-        let probed = (etcd.has_data() && !etcd.database_damaged).then_some((&etcd.data.path, etcd.data_time));
+        let probed = (etcd.has_data() && !etcd.stored.database_damaged).then_some((&etcd.data.path, etcd.stored.data_time));
         let (path, written) = found.map(|it| (&it.path, it.written)).or(probed).filter(|_| !is_large)?;
         Some((etcd.own_view.as_ref().is_ok_and(|it| it.linearizable_read), written.map(|it| it.at), name, path))
     });

@@ -57,8 +57,8 @@ impl Session {
                 past().integrity.extend(integrity.clone().map(|it| (key, it)));
             }
             if let Some(etcd) = etcd.filter(|_| database.is_none() && integrity == Some(Ok(()))) {
-                etcd.log_signs.retain(|sign| *sign != LogSign::DiskBroken);
-                etcd.copies.clear();
+                etcd.log.signs.retain(|sign| *sign != LogSign::DiskBroken);
+                etcd.marks.copies.clear();
             } else if let (Some(Ok(kube)), Some(_)) = (&mut host.kube, database)
                 && let Some(server) = &mut kube.facts.server
             {
@@ -71,8 +71,8 @@ impl Session {
 /// Returns the path of the host's SQLite database, if its server runs, has logged that one is damaged, was stopped for a
 /// salvage, or hangs in its start. k3s logs that error for five minutes, and then nothing.
 fn sqlite_to_check(host: &HostStatus) -> Option<String> {
-    let (server, now) = (host.server()?, host.kube()?.facts.now);
-    let is_pending = host.etcd.as_ref().is_some_and(|it| it.salvage_marks.is_pending);
+    let (server, now) = (host.server()?, host.kube()?.facts.system.now);
+    let is_pending = host.etcd.as_ref().is_some_and(|it| it.marks.salvage_marks.is_pending);
     let hangs = server.service.started.is_some_and(|at| now - at > STARTS_WITHIN);
     let is_suspect = match server.state {
         Unit::Active => server.deleted.is_none(),
@@ -86,10 +86,10 @@ fn sqlite_to_check(host: &HostStatus) -> Option<String> {
 
 /// Whether only the log calls a member's data damaged. If etcd exits with that error, it has checked the files itself.
 fn is_suspect(etcd: &EtcdHost, most_bytes: u64) -> bool {
-    etcd.log_signs.contains(&LogSign::DiskBroken)
+    etcd.log.signs.contains(&LogSign::DiskBroken)
         && etcd.own_view.is_err()
-        && !etcd.database_damaged
-        && !etcd.crash.as_deref().is_some_and(blames_data)
+        && !etcd.stored.database_damaged
+        && !etcd.log.crash.as_deref().is_some_and(blames_data)
         && matches!(etcd.data.content, DataContent::Present { db_bytes, .. } if db_bytes <= most_bytes)
 }
 

@@ -99,7 +99,7 @@ pub(super) fn note_resumable(status: &mut ClusterStatus) {
         .hosts
         .values_mut()
         .flat_map(|host| &mut host.etcd)
-        .flat_map(|etcd| &mut etcd.last_run);
+        .flat_map(|etcd| &mut etcd.marks.last_run);
     for mark in marks.filter(|mark| interrupted && mark.run == id) {
         (mark.state, mark.resumable) = (RunState::Interrupted, true);
     }

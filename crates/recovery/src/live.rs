@@ -280,7 +280,11 @@ fn left_stopped(before: &ClusterStatus, after: &ClusterStatus) -> Vec<String> {
         status.hosts.get(host).and_then(|host| host.etcd.clone())
     };
     let restores = |status: &ClusterStatus| -> Vec<_> {
-        status.hosts.values().filter_map(|host| host.etcd.as_ref()?.restored.clone()).collect()
+        status
+            .hosts
+            .values()
+            .filter_map(|host| host.etcd.as_ref()?.marks.restored.clone())
+            .collect()
     };
     // Starting an old member alongside a restored member would create a second cluster.
     let is_as_before = restores(before) == restores(after);

@@ -108,8 +108,9 @@ fn too_slow(status: &ClusterStatus) -> bool {
     };
     let runs = |kube: &KubeHost| {
         let serves = kube.facts.server.as_ref().is_some_and(|it| it.state == Unit::Active);
-        (serves && kube.facts.admin_error.is_none())
-            || (kube.processes.contains_key("kube-apiserver") && kube.facts.etcd_error.is_none())
+        (serves && kube.facts.api.admin_error.is_none())
+            || (kube.processes.contains_key("kube-apiserver")
+                && kube.facts.pods.etcd_error.is_none())
     };
     let members =
         status.hosts.values().filter_map(|host| host.etcd.as_ref()?.own_view.as_ref().ok());

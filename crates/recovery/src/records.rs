@@ -12,10 +12,13 @@ use std::path::{Path, PathBuf};
 /// Returns the file of a host's record. Its name depends on the machine, not on the inventory: clusters share host names,
 /// and a reinstalled host has no past. The etcd for events has a record of its own.
 fn path(host: &HostStatus) -> Option<PathBuf> {
-    let facts = host.facts().next().filter(|facts| !facts.machine.is_empty())?;
+    let facts = host.facts().next().filter(|facts| !facts.system.machine.is_empty())?;
     let unit = host.etcd.as_ref().and_then(|etcd| etcd.layout.as_ref()).map(|it| &*it.unit);
     let scope = (host.kube().is_some(), unit.is_some_and(|unit| unit.contains("events")));
-    let name = digest(format!("{} {} {} {}", facts.hostname, facts.machine, scope.0, scope.1));
+    let name = digest(format!(
+        "{} {} {} {}",
+        facts.system.hostname, facts.system.machine, scope.0, scope.1
+    ));
     Some(directory().ok()?.with_file_name("hosts").join(format!("{name:.32}.json")))
 }
 

@@ -33,7 +33,7 @@ const KUBEADM_JOIN: Orphan = Orphan {
 const SERVER_START: Orphan = Orphan {
     name: "reset or join of a server",
     seconds: 1800,
-    runs_on: |host| host.etcd.as_ref().is_some_and(|etcd| etcd.is_starting_server),
+    runs_on: |host| host.etcd.as_ref().is_some_and(|etcd| etcd.marks.is_starting_server),
 };
 
 impl Orphan {

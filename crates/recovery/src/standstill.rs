@@ -11,14 +11,14 @@ const RECENT: i64 = 20;
 pub(super) fn is_at_standstill(status: &ClusterStatus) -> bool {
     let is_recent = |at| Timestamp::now().duration_since(at).as_secs() <= RECENT;
     is_leaderless(status)
-        && !status.hosts.values().flat_map(|host| &host.etcd).any(|it| it.locked)
+        && !status.hosts.values().flat_map(|host| &host.etcd).any(|it| it.marks.locked)
         && status.observed_at.parse().is_ok_and(is_recent)
 }
 
 /// Whether members answer, and none of them has a leader.
 pub(super) fn is_leaderless(status: &ClusterStatus) -> bool {
     let etcds = status.hosts.values().flat_map(|host| &host.etcd);
-    let views = etcds.flat_map(|it| it.peer_views.values().chain([&it.own_view])).flatten();
+    let views = etcds.flat_map(|it| it.peers.views.values().chain([&it.own_view])).flatten();
     views.map(|view| view.leader).max() == Some(None)
 }
 
@@ -26,9 +26,9 @@ pub(super) fn is_leaderless(status: &ClusterStatus) -> bool {
 pub(super) fn has_moved(earlier: &ClusterStatus, now: &ClusterStatus) -> bool {
     let state = |host: &HostStatus| {
         let etcd = host.etcd.as_ref()?;
-        let views = etcd.peer_views.values().chain([&etcd.own_view]).flatten();
+        let views = etcd.peers.views.values().chain([&etcd.own_view]).flatten();
         let views: Vec<_> = views.map(|it| (it.member_id, it.leader, it.revision)).collect();
-        Some((views, etcd.has_data(), etcd.restored.clone()))
+        Some((views, etcd.has_data(), etcd.marks.restored.clone()))
     };
     earlier.hosts.values().map(state).ne(now.hosts.values().map(state))
 }
@@ -59,7 +59,7 @@ mod tests {
     }
 
     fn lock(etcd: &mut EtcdHost) {
-        (etcd.locked, etcd.last_run) = (true, Some(RunMark::default()));
+        (etcd.marks.locked, etcd.marks.last_run) = (true, Some(RunMark::default()));
     }
 
     #[test]

@@ -151,7 +151,7 @@ fn row(
             }
             MemberVerdict::StorageLost
                 if etcd
-                    .and_then(|it| it.salvage.as_ref())
+                    .and_then(|it| it.stored.salvage.as_ref())
                     .is_some_and(|it| it.found.is_some() || it.unexamined.is_some()) =>
             {
                 DAMAGED.to_owned()

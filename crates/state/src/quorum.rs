@@ -78,10 +78,11 @@ pub fn unsettled_for(status: &ClusterStatus) -> u64 {
         etcd.own_view.is_err() && etcd.running_for.is_some_and(|age| age < ELECTION_SECONDS)
     };
     let mut kubes = status.hosts.values().filter_map(HostStatus::kube);
-    let is_paused = kubes.any(|kube| kube.facts.etcd_stopped && kube.kubelet == Unit::Activating);
+    let is_paused =
+        kubes.any(|kube| kube.facts.pods.etcd_stopped && kube.kubelet == Unit::Activating);
     let starting = if is_paused || etcd().any(starts) { ELECTION_SECONDS } else { 0 };
     let views: Vec<&MemberView> = etcd()
-        .flat_map(|etcd| std::iter::once(&etcd.own_view).chain(etcd.peer_views.values()))
+        .flat_map(|etcd| std::iter::once(&etcd.own_view).chain(etcd.peers.views.values()))
         .filter_map(|view| view.as_ref().ok())
         .collect();
     if views.iter().any(|view| view.linearizable_read) {

@@ -68,7 +68,7 @@ impl<'a> Replica<'a> {
         if has_holes(self) || !has_holes(other) || self.etcd.lineage() != other.etcd.lineage() {
             return false;
         }
-        let applied = self.etcd.progress.as_ref().map(|it| it.index);
+        let applied = self.etcd.stored.progress.as_ref().map(|it| it.index);
         match (self.view(), self.etcd.last_entry()) {
             (Some(view), _) => view.raft_index < end.1,
             (None, Some(own)) => own < end,
@@ -98,9 +98,9 @@ impl<'a> Replica<'a> {
     /// A damaged database does not count: etcd does not start on it.
     pub fn may_have_left(self) -> bool {
         self.is_forced()
-            && !self.etcd.database_damaged
+            && !self.etcd.stored.database_damaged
             && self.members(true).is_empty()
-            && self.etcd.progress.is_none()
+            && self.etcd.stored.progress.is_none()
     }
 
     /// Returns the sorted IDs in this replica's member list; empty if unknown. Omits learners unless `learners` is set.
@@ -109,7 +109,7 @@ impl<'a> Replica<'a> {
         let mut members: Vec<(u64, bool)> = match listed.or(self.etcd.logged_members()) {
             Some(listed) => listed.iter().map(|one| (one.id, one.learner)).collect(),
             None => {
-                self.etcd.stored_members.iter().flatten().map(|one| (one.id, one.learner)).collect()
+                self.etcd.stored.members.iter().flatten().map(|one| (one.id, one.learner)).collect()
             }
         };
         members.sort_unstable();
@@ -128,14 +128,15 @@ impl<'a> Replica<'a> {
             return vec![own.id];
         }
         let name = self.etcd.config.as_ref().map(|config| &config.name);
-        let stored = self.etcd.stored_members.iter().flatten();
+        let stored = self.etcd.stored.members.iter().flatten();
         stored.filter(|one| Some(&one.name) == name).map(|one| one.id).collect()
     }
 
     /// Returns the record of the restore that created this data, if the restored cluster has never had a leader. A
     /// restore writes one raft entry per member, and a leader immediately adds more.
     pub fn unused_restore(self) -> Option<&'a RestoreRecord> {
-        let (record, progress) = (self.etcd.restored.as_ref()?, self.etcd.progress.as_ref()?);
+        let (record, progress) =
+            (self.etcd.marks.restored.as_ref()?, self.etcd.stored.progress.as_ref()?);
         (1..=record.members.len() as u64).contains(&progress.index).then_some(record)
     }
 
@@ -182,7 +183,7 @@ impl EtcdHost {
     /// never restored; `None` if no token is known.
     pub fn lineage(&self) -> Option<&str> {
         let written = self.config.as_ref().map(|config| config.token.as_str());
-        let recorded = self.restored.as_ref().map(|record| record.token.as_str());
+        let recorded = self.marks.restored.as_ref().map(|record| record.token.as_str());
         let tokens = written.into_iter().chain(recorded).filter(|token| !token.is_empty());
         // Run IDs sort by time. Use the newest, because a restore writes its record before the configuration.
         tokens.map(|token| token.rsplit_once("-rr-").map_or("", |(_, run)| run)).max()

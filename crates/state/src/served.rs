@@ -9,7 +9,7 @@ pub fn api_revisions(status: &ClusterStatus) -> impl Iterator<Item = (&String, i
     status.hosts.iter().filter_map(|(name, host)| {
         let kube = host.kube()?;
         let is_elsewhere = kube.manifests.values().any(|it| it.etcd_overrides.contains("/nodes#"));
-        Some((name, kube.facts.api_revision.filter(|_| !is_elsewhere)?))
+        Some((name, kube.facts.api.revision.filter(|_| !is_elsewhere)?))
     })
 }
 
@@ -55,7 +55,7 @@ mod tests {
     use crate::wanted::RunProgress;
 
     fn probe(etcd: i64, api: i64) -> ClusterStatus {
-        let mut status = whole().host("w1", |kube| kube.facts.api_revision = Some(api)).status;
+        let mut status = whole().host("w1", |kube| kube.facts.api.revision = Some(api)).status;
         let own_view = Ok(MemberView { revision: etcd, ..MemberView::default() });
         status.hosts[0].etcd = Some(EtcdHost { own_view, ..EtcdHost::default() });
         status

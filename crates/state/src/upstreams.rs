@@ -62,7 +62,7 @@ fn serves(kube: &KubeHost, shared: &BTreeSet<(String, String)>) -> bool {
     let facts = &kube.facts;
     let is_here = |address: &String| {
         is_local(address)
-            || facts.addresses.contains(address)
+            || facts.system.addresses.contains(address)
             || facts.endpoint.virtual_addresses.contains(address)
     };
     let is_api_server = |port: &str| {

@@ -51,7 +51,8 @@ pub(super) async fn write(
 
     let runs = Runs::here().and_then(|runs| runs.list()).unwrap_or_default();
     // A run that the hosts remember shows that its inventory is of this cluster too.
-    let marks = status.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
+    let marks =
+        status.hosts.values().filter_map(|host| host.etcd.as_ref()?.marks.last_run.as_ref());
     let marked = runs.iter().filter(|run| marks.clone().any(|mark| mark.run == run.id));
     let ours = session.inventory.sources().first().and_then(|file| file.canonicalize().ok());
     let inventories: Vec<PathBuf> = marked.filter_map(inventory_of).chain(ours).collect();

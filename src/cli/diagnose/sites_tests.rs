@@ -37,6 +37,7 @@ fn no_site_raises_a_false_alarm_or_gets_a_repair() {
             .kube()
             .unwrap()
             .facts
+            .inputs
             .changed
             .contains_key("/etc/kubernetes/enc/keys.yaml")
         {

@@ -224,7 +224,7 @@ fn a_server_without_its_node_is_waited_for_only_in_its_first_minute() {
         let mut status = healthy.recording.status.clone();
         let kube = status.hosts[0].kube.as_mut().unwrap().as_mut().unwrap();
         kube.api.as_mut().unwrap().as_mut().unwrap().nodes = Some(Vec::new());
-        kube.facts.now += later;
+        kube.facts.system.now += later;
         assert_eq!(is_starting(&wanted, &status), later == 0);
     }
 }

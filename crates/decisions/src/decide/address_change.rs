@@ -184,7 +184,7 @@ fn addresses(view: &EtcdView<'_>) -> IndexMap<String, String> {
         view.status.hosts.keys().flat_map(|host| own_addresses(view, host)).collect();
     for etcd in view.status.hosts.values().filter_map(|host| host.etcd.as_ref()) {
         let moved =
-            etcd.moved.iter().filter(|(old, new)| all.contains(*new) && !all.contains(*old));
+            etcd.marks.moved.iter().filter(|(old, new)| all.contains(*new) && !all.contains(*old));
         addresses.extend(moved.map(|(old, new)| (old.clone(), new.clone())));
     }
     addresses

@@ -40,5 +40,7 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
 pub(super) fn is_second_attempt(view: &EtcdView<'_>) -> bool {
     let run = Some(view.wanted.run_id.as_str());
     let mut hosts = view.status.hosts.values().filter_map(|host| host.etcd.as_ref());
-    hosts.any(|etcd| [etcd.undone_by.as_deref(), etcd.cut_off_run(), etcd.lineage()].contains(&run))
+    hosts.any(|etcd| {
+        [etcd.marks.undone_by.as_deref(), etcd.cut_off_run(), etcd.lineage()].contains(&run)
+    })
 }

@@ -32,7 +32,7 @@ pub(super) fn repair(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
     grow::grow(view, &Base::of(view, &kept), &mut draft)?;
     let alarms = view.stale_alarms();
     let told_operator =
-        view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.told_operator));
+        view.members().any(|node| node.etcd().is_some_and(|etcd| etcd.marks.told_operator));
     // An etcd container that the installer created keeps its original configuration.
     let settles =
         finishes(view) && has_settings(view) && view.strategy().manager != Manager::Installer;
@@ -179,7 +179,7 @@ fn warn_of_staying(view: &EtcdView<'_>, stays: &[&EtcdNode<'_>], draft: &mut Dec
     for node in stays {
         let label = node.label();
         if node.declared() {
-            let run = node.etcd().and_then(|etcd| etcd.recovered_by.as_deref());
+            let run = node.etcd().and_then(|etcd| etcd.marks.recovered_by.as_deref());
             let by = run.map_or("a recovery".to_owned(), |run| format!("run {run}"));
             draft.warn(format!(
                 "{label} is marked broken, but {by} made it healthy: the member stays; {}",
@@ -252,7 +252,7 @@ fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
     // A host can run two etcd clusters. Ignore a restore of the other cluster, whose token has a different prefix.
     let restored = etcds().filter_map(|etcd| {
-        let (token, written) = (&etcd.restored.as_ref()?.token, &etcd.config.as_ref()?.token);
+        let (token, written) = (&etcd.marks.restored.as_ref()?.token, &etcd.config.as_ref()?.token);
         (token.split("-rr-").next() == written.split("-rr-").next()).then_some(token)
     });
     // Tokens end with a run ID, and run IDs sort by time.
@@ -264,7 +264,7 @@ fn unwritten_token(stays: &[&EtcdNode<'_>]) -> Option<String> {
 /// Returns whether an interrupted run left a member that would bootstrap a new cluster if it lost its data.
 fn is_unsettled(stays: &[&EtcdNode<'_>]) -> bool {
     let etcds = || stays.iter().filter_map(|node| node.etcd());
-    etcds().any(|etcd| etcd.recovered_by.is_some() || etcd.restored.is_some())
+    etcds().any(|etcd| etcd.marks.recovered_by.is_some() || etcd.marks.restored.is_some())
         && etcds().flat_map(|etcd| &etcd.config).any(|config| config.initial_cluster_state == "new")
 }
 

@@ -51,7 +51,7 @@ fn other_members_stored(view: &EtcdView<'_>) -> Option<Remedy> {
     let members: Vec<&Member> = view.members().filter_map(|node| node.member.as_ref()).collect();
     let others = |node: &EtcdNode<'_>| -> Vec<String> {
         let stored =
-            node.etcd().and_then(|etcd| etcd.stored_members.as_deref()).unwrap_or_default();
+            node.etcd().and_then(|etcd| etcd.stored.members.as_deref()).unwrap_or_default();
         let member = |one: &StoredMember| members.iter().find(|member| member.id == one.id);
         let is_removed = |one: &&StoredMember| member(one).is_none();
         let mut removed: Vec<String> = stored.iter().filter(is_removed).map(stored_name).collect();
@@ -98,7 +98,7 @@ fn stored_name(member: &StoredMember) -> String {
 /// 3.5.26 and later, which wrongly marks members as removed if they joined after the last snapshot.
 fn stored_as_removed(view: &EtcdView<'_>) -> Option<Remedy> {
     let refused = |node: &EtcdNode<'_>| -> Vec<String> {
-        let stored = node.etcd().and_then(|etcd| etcd.stored_members.as_deref());
+        let stored = node.etcd().and_then(|etcd| etcd.stored.members.as_deref());
         let removed = stored.unwrap_or_default().iter().filter(|one| one.removed);
         removed.map(stored_name).collect()
     };
@@ -212,7 +212,8 @@ fn etcd_group(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> &'static str {
 
 /// Returns whether hosts that have been unreachable since a restore could form a quorum of the old cluster.
 fn together_they_return(view: &EtcdView<'_>, hosts: &[&EtcdNode<'_>]) -> bool {
-    let restored = |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.restored.is_some());
+    let restored =
+        |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.marks.restored.is_some());
     // On OpenShift 4, OpenShift's own script performs the restore, so the hosts have no restore record.
     let was_restored = view.operated() || view.members().any(restored);
     hosts.iter().filter(|node| !node.reached()).count() > 1 && was_restored

@@ -132,7 +132,8 @@ fn has_other_servers(view: &EtcdView<'_>, host: &str, urls: &[String]) -> bool {
 /// Whether `kubeadm-config`, with which the next control plane joins, has other external endpoints than `members`.
 pub(crate) fn has_stale_config(view: &EtcdView<'_>, members: &[JoiningMember]) -> bool {
     let kubes = view.status.hosts.values().filter_map(HostStatus::kube);
-    let mut stored = kubes.map(|kube| &kube.facts.etcd_endpoints).filter(|urls| !urls.is_empty());
+    let mut stored =
+        kubes.map(|kube| &kube.facts.kubeadm.etcd_endpoints).filter(|urls| !urls.is_empty());
     !members.is_empty() && stored.any(|urls| !names_all(view, urls, &client_urls(members)))
 }
 

@@ -36,7 +36,7 @@ pub(super) fn member(
     let is_valid = etcd.certificates.len() > 1
         && etcd.certificates.iter().all(|it| it.not_after > cluster.now());
     let is_trusted = is_valid && !node.is_refused() && ca(etcd)? == ca(peer)?;
-    let is_own = kube.facts.addresses.iter().any(|it| it == host_of(&member.peer_url))
+    let is_own = kube.facts.system.addresses.iter().any(|it| it == host_of(&member.peer_url))
         && members.iter().all(|other| other.name != member.name);
     (is_node && runs_api_server(view.status, host) && is_trusted && is_own).then_some(member)
 }

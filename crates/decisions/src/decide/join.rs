@@ -202,7 +202,7 @@ impl<'p, 'a> Joining<'p, 'a> {
         let ahead = |host: &HostStatus| host.clock_offset_ms.unwrap_or(0) / 1000;
         let restored = hosts
             .values()
-            .filter_map(|host| Some(host.etcd.as_ref()?.restored.as_ref()?.at - ahead(host)));
+            .filter_map(|host| Some(host.etcd.as_ref()?.marks.restored.as_ref()?.at - ahead(host)));
         // A timestamp in the future was written with a different clock, and is ignored.
         let restored = restored.filter(|time| *time <= self.kube_view.now()).max();
         let ahead = hosts.get(&node.host).map_or(0, ahead);
@@ -374,8 +374,8 @@ impl<'p, 'a> Joining<'p, 'a> {
 
     /// Names the settings that joining control planes get from `peer`, beyond those of kubeadm.
     fn carried_over(&self, peer: &WantedNode, hosts: &[&WantedNode]) -> Option<String> {
-        let added =
-            Some(&self.kube(peer)?.facts.added_by_hand).filter(|added| !added.is_empty())?;
+        let added = Some(&self.kube(peer)?.facts.kubeadm.added_by_hand)
+            .filter(|added| !added.is_empty())?;
         hosts.iter().any(|node| node.control_plane && !self.has_joined(node)).then(|| {
             format!(
                 "new control planes get the settings of {} beyond kubeadm's defaults: {}",

@@ -21,7 +21,8 @@ pub(super) fn certified(
         let manifest = facts.manifests_of("kube-apiserver").next()?;
         let own = manifest.flags.get("advertise-address").filter(|own| **own != address)?;
         let path = manifest.on_host(manifest.flags.get("tls-cert-file")?)?;
-        (!facts.files.get(&path)?.identities.first()?.names.contains(&address)).then_some(())?;
+        (!facts.inputs.files.get(&path)?.identities.first()?.names.contains(&address))
+            .then_some(())?;
         let reason =
             format!("no host can join through {address}, the inventory's address of {host}");
         let seen = format!(

@@ -37,7 +37,7 @@ pub(super) fn decide(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuil
         Some(_) => return roll_back(view),
     }
     let restored =
-        view.voters().any(|node| node.etcd().is_some_and(|etcd| etcd.restored.is_some()));
+        view.voters().any(|node| node.etcd().is_some_and(|etcd| etcd.marks.restored.is_some()));
     if finishes(view) && restored {
         draft.warnings.extend(view.advice(Topic::InterruptedRestore).map(|advice| advice.what));
     }
@@ -58,7 +58,7 @@ fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
     let snapshot = view.wanted.snapshot.as_ref()?;
     view.voters().filter(|node| node.counted).find_map(|node| {
         let etcd = node.etcd().filter(|etcd| etcd.restored_from(snapshot))?;
-        let record = etcd.restored.as_ref()?;
+        let record = etcd.marks.restored.as_ref()?;
         // k3s has no cluster token in its configuration.
         let alone = view.quorum.voters == 1 || view.embedded();
         let settled = etcd.config.as_ref().is_some_and(|config| config.token == record.token);
@@ -67,6 +67,6 @@ fn continues_restore(view: &EtcdView<'_>) -> Option<String> {
                 && record.token.contains(&format!("-rr-{}", left.run))
                 && (alone || settled || finishes(view))
         };
-        etcd.leftovers.iter().rfind(marks).map(|left| left.run.clone())
+        etcd.marks.leftovers.iter().rfind(marks).map(|left| left.run.clone())
     })
 }

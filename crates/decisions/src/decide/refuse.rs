@@ -161,8 +161,8 @@ pub(super) fn declared_but_healthy(view: &EtcdView<'_>) -> Result<(), RefusalBui
 pub(super) fn is_replaced(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
     let listed = |host: &str| view.wanted.progress.started.iter().any(|name| name == host);
     let marked = node.etcd().is_some_and(|etcd| {
-        etcd.recovered_by.is_some()
-            || etcd.restored.is_some()
+        etcd.marks.recovered_by.is_some()
+            || etcd.marks.restored.is_some()
             || etcd.has_left(LeftoverKind::Aside)
             || etcd.config.as_ref().is_some_and(|config| config.token.contains("-rr-"))
     });

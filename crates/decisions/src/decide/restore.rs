@@ -79,7 +79,7 @@ fn from_source(view: &EtcdView<'_>) -> Result<DecisionBuilder, RefusalBuilder> {
         at_once: false,
         initial_cluster: format!("{}={}", identity.name, identity.peer_url),
         expected_loss: expected_loss(view, node),
-        time: view.snapshot.map_or(etcd.data_time, |snapshot| snapshot.time),
+        time: view.snapshot.map_or(etcd.stored.data_time, |snapshot| snapshot.time),
         in_place: Vec::new(),
     });
     draft.etcd.coordinator = Some(identity.host.clone());

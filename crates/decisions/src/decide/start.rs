@@ -77,7 +77,7 @@ pub(super) fn put_in_place(
 
 /// Returns whether the member was restored as one of several, and so has no quorum alone.
 fn begins_with_others(node: &EtcdNode<'_>) -> bool {
-    node.etcd().and_then(|etcd| etcd.restored.as_ref()).is_some_and(|record| !record.alone)
+    node.etcd().and_then(|etcd| etcd.marks.restored.as_ref()).is_some_and(|record| !record.alone)
 }
 
 /// Returns whether the host has both current data and old data that a run moved aside.
@@ -101,7 +101,8 @@ fn of_one_cluster<'p, 'a>(
         nodes.iter().copied().filter(|node| test(node)).collect()
     };
     let unrecorded = of(&|node| {
-        let recorded = |etcd: &EtcdHost| etcd.restored.is_some() || etcd.recovered_by.is_some();
+        let recorded =
+            |etcd: &EtcdHost| etcd.marks.restored.is_some() || etcd.marks.recovered_by.is_some();
         is_replaced(node) && !node.etcd().is_some_and(recorded)
     });
     if !unrecorded.is_empty() {
@@ -109,7 +110,7 @@ fn of_one_cluster<'p, 'a>(
     }
     let newest = newest_restore(view.status);
     // If the probe could read a host's database, the member list in it shows whether the data is outdated.
-    let is_certain = |etcd: &EtcdHost| etcd.lineage() == newest || etcd.progress.is_some();
+    let is_certain = |etcd: &EtcdHost| etcd.lineage() == newest || etcd.stored.progress.is_some();
     let certain = of(&|node| node.etcd().is_some_and(is_certain));
     if certain.is_empty() { nodes } else { certain }
 }

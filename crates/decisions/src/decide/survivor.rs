@@ -191,7 +191,7 @@ pub(super) fn source_dir(etcd: &EtcdHost) -> String {
         return etcd.data.path.clone();
     }
     let newest = |kind| {
-        let left = etcd.leftovers.iter().filter(|left| left.kind == kind);
+        let left = etcd.marks.leftovers.iter().filter(|left| left.kind == kind);
         left.max_by(|one, other| one.run.cmp(&other.run)).map(|left| left.path.clone())
     };
     newest(LeftoverKind::Aside).or_else(|| newest(LeftoverKind::Restored)).unwrap_or_default()

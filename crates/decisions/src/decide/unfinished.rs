@@ -29,15 +29,18 @@ impl<'a> InPlace<'a> {
         let run = newest_restore(view.status).filter(|_| recovers && !view.quorum.present)?;
         let mut replicas: Vec<Replica<'a>> = Replica::all(view.status).collect();
         replicas.retain(|one| one.etcd.lineage() == Some(run));
-        replicas.sort_by_key(|one| one.etcd.restored.as_ref().map(|record| record.at));
+        replicas.sort_by_key(|one| one.etcd.marks.restored.as_ref().map(|record| record.at));
         let record = replicas.first()?.unused_restore()?;
         let is_untouched = |node: &EtcdNode<'_>| {
             let Some(etcd) = node.etcd() else { return true };
-            let restored = etcd.restored.as_ref().is_some_and(|own| own.token == record.token);
+            let restored =
+                etcd.marks.restored.as_ref().is_some_and(|own| own.token == record.token);
             // A run can move a host's data aside only once. Data that etcd created afterwards blocks the restore.
             let aside = |left: &Leftover| left.kind == LeftoverKind::Aside && left.run == run;
-            let renewed = etcd.has_data() && !restored && etcd.leftovers.iter().any(aside);
-            etcd.undone_by.as_deref() != Some(run) && (etcd.has_data() || !restored) && !renewed
+            let renewed = etcd.has_data() && !restored && etcd.marks.leftovers.iter().any(aside);
+            etcd.marks.undone_by.as_deref() != Some(run)
+                && (etcd.has_data() || !restored)
+                && !renewed
         };
         let member = |(name, url): &(String, String)| {
             let host =

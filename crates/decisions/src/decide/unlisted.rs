@@ -42,7 +42,7 @@ fn outside_inventory(view: &EtcdView<'_>) -> impl Fn(&str) -> bool + use<> {
         .chain(placed.flat_map(|it| &it.peer_urls))
         .chain(etcds().flat_map(|it| &it.config).flat_map(|it| &it.peer_urls))
         .filter_map(|url| host(url))
-        .chain(etcds().flat_map(|it| it.moved.keys().cloned()))
+        .chain(etcds().flat_map(|it| it.marks.moved.keys().cloned()))
         .collect();
     let is_local = |name: &str| {
         name == "localhost"
@@ -54,10 +54,10 @@ fn outside_inventory(view: &EtcdView<'_>) -> impl Fn(&str) -> bool + use<> {
 /// Returns the peer URLs in a host's configuration, and in the member lists of its process and its files.
 fn peer_urls(etcd: &EtcdHost) -> impl Iterator<Item = &String> {
     let members = (etcd.own_view.iter().flat_map(|it| &it.members).flatten())
-        .chain(etcd.peer_list.iter().flat_map(|it| &it.members))
+        .chain(etcd.peers.list.iter().flat_map(|it| &it.members))
         .chain(etcd.logged_members().unwrap_or_default());
     (members.flat_map(|it| &it.peer_urls))
-        .chain(etcd.stored_members.iter().flatten().flat_map(|it| &it.peer_urls))
+        .chain(etcd.stored.members.iter().flatten().flat_map(|it| &it.peer_urls))
         .chain(etcd.config.iter().flat_map(|it| &it.initial_cluster).map(|(_, url)| url))
 }
 
@@ -122,7 +122,7 @@ pub(super) fn peers_of_source(view: &EtcdView<'_>) -> Result<(), RefusalBuilder>
     };
     let listed_now = source.view().and_then(|it| it.members.as_deref());
     let members = listed_now.or(source.etcd.logged_members()).unwrap_or_default().iter();
-    let stored = source.etcd.stored_members.iter().flatten();
+    let stored = source.etcd.stored.members.iter().flatten();
     let all = members.map(|it| (it.id, &it.name, &it.peer_urls));
     let all = all.chain(stored.map(|it| (it.id, &it.name, &it.peer_urls)));
     let (voters, is_unlisted) = (source.members(false), outside_inventory(view));

@@ -46,7 +46,7 @@ impl<'a> Remaining<'a> {
         }
         let kept = replicas.filter(|one| !change.gives_up.iter().any(|host| host == one.host));
         let replica = kept.max_by_key(|one| {
-            let index = one.etcd.progress.as_ref().map(|progress| progress.index);
+            let index = one.etcd.stored.progress.as_ref().map(|progress| progress.index);
             (one.serving().is_some(), !one.is_superseded(status), one.revision(), index)
         });
         let serving = replica.and_then(Replica::serving);
@@ -134,7 +134,8 @@ impl<'a> Remaining<'a> {
         let urls = other.etcd.config.as_ref().map_or(&[][..], |config| &config.peer_urls);
         // A stopped member has no known name or address if its configuration comes only from the running process.
         let anonymous = ids.is_empty() && urls.is_empty() && !theirs.is_empty();
-        let removed = other.etcd.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
+        let removed =
+            other.etcd.stored.progress.as_ref().map_or(&[][..], |progress| &progress.removed);
         if members.is_empty() && own.ids().iter().any(|id| removed.contains(id)) {
             return false;
         }
@@ -146,7 +147,8 @@ impl<'a> Remaining<'a> {
         // Without quorum, `own`'s member list may be stale, so only its own IDs are known to be current.
         let current = if self.serving.is_some() { members.clone() } else { own.ids() };
         // Without a database, only the log shows that the member has gone on alone.
-        let is_alone = other.etcd.progress.is_none() && other.view().is_none() && theirs.len() == 1;
+        let is_alone =
+            other.etcd.stored.progress.is_none() && other.view().is_none() && theirs.len() == 1;
         let has_left = if other.serving().is_some() || is_alone {
             !theirs.is_empty() && !own.ids().iter().any(|id| theirs.contains(id))
         } else {
@@ -177,7 +179,7 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
     if samples.is_some_and(|(own, other)| own.differs(other)) {
         return Relation::Unknown;
     }
-    let ahead = match (member.view(), &member.etcd.progress) {
+    let ahead = match (member.view(), &member.etcd.stored.progress) {
         // A follower may only seem ahead because it was queried later, so only a member without a leader counts.
         (Some(view), _) => view.leader.is_none() && view.revision > quorum.revision,
         (None, Some(stored)) if member.etcd.running_for.is_none() => {
@@ -188,7 +190,9 @@ fn beside_quorum(quorum: &MemberView, member: Replica<'_>) -> Relation {
         // The member is ahead either because it was read later or because the quorum has lost writes.
         (None, Some(stored)) if stored.revision > quorum.revision => return Relation::Unknown,
         (None, Some(_)) => false,
-        (None, None) if member.etcd.database_damaged && has_never_joined(quorum, member) => true,
+        (None, None) if member.etcd.stored.database_damaged && has_never_joined(quorum, member) => {
+            true
+        }
         // The quorum may have lost writes with a disk, or the member may have served alone.
         (None, None) => return Relation::Unknown,
     };

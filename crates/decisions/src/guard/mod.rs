@@ -252,7 +252,7 @@ fn newer_data(remaining: &Remaining<'_>, newer: &[Replica<'_>]) -> Veto {
         way.losing(format!("writes that only {loses} has, if any"))
     };
     let readable = newer.iter().filter(|one| {
-        !one.etcd.database_damaged || one.etcd.damaged().is_some_and(|it| it.found.is_some())
+        !one.etcd.stored.database_damaged || one.etcd.damaged().is_some_and(|it| it.found.is_some())
     });
     let best = readable.max_by_key(|one| one.revision());
     let mut ways: Vec<Remedy> = best.iter().map(|one| restore(one.host, kept)).collect();

@@ -58,7 +58,7 @@ impl Judge {
         let hosts = status.hosts.iter().filter(|(host, _)| stays(host));
         let clients =
             hosts.filter_map(|(host, it)| Some((host, it.kube()?))).flat_map(|(host, it)| {
-                it.facts.working_edges.iter().map(|file| (host.clone(), file.clone()))
+                it.facts.edges.working_edges.iter().map(|file| (host.clone(), file.clone()))
             });
         Self {
             nodes: nodes.map(str::to_owned).filter(|it| !leaving.contains(it)).collect(),
@@ -141,10 +141,10 @@ impl Judge {
             };
             // A request that times out is no broken edge, but a server that accepts no connection is unreachable.
             let unreachable = kube.kubeconfigs.iter().filter_map(|(file, url)| {
-                let error = kube.facts.unreachable.get(url).filter(|_| worked(file))?;
+                let error = kube.facts.edges.unreachable.get(url).filter(|_| worked(file))?;
                 Some((file, format!("{url} in {file} is unreachable: {error}")))
             });
-            let broken = kube.facts.broken_edges.iter().filter(counts);
+            let broken = kube.facts.edges.broken_edges.iter().filter(counts);
             let faults: IndexMap<_, _> =
                 unreachable.chain(broken.map(|edge| (&edge.file, edge.describe()))).collect();
             faults.into_values().map(move |fault| {

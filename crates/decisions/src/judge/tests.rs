@@ -48,11 +48,11 @@ fn what_was_broken_or_is_named_may_be_broken_afterwards() {
 
 #[test]
 fn a_kubelet_that_lost_the_api_is_found_while_its_node_is_still_ready() {
-    let before = whole().host("w1", |kube| kube.facts.working_edges.push(KUBECONFIG.into()));
+    let before = whole().host("w1", |kube| kube.facts.edges.working_edges.push(KUBECONFIG.into()));
     let after = whole().host("w1", |kube| {
         let (client, file, url) = ("kubelet".into(), KUBECONFIG.into(), "https://api:6443".into());
         let edge = BrokenEdge { client, file, url, stage: Stage::Proxy, error: "Forbidden".into() };
-        kube.facts.broken_edges.push(edge);
+        kube.facts.edges.broken_edges.push(edge);
     });
     assert!(worse(&before, &after)[0].contains("its proxy fails"));
     assert!(worse(&after, &after).is_empty());
@@ -61,10 +61,10 @@ fn a_kubelet_that_lost_the_api_is_found_while_its_node_is_still_ready() {
 #[test]
 fn a_virtual_address_has_to_answer_the_clients_that_it_answered() {
     let url = "https://10.0.0.100:8443";
-    let before = whole().host("w1", |kube| kube.facts.working_edges.push(KUBECONFIG.into()));
+    let before = whole().host("w1", |kube| kube.facts.edges.working_edges.push(KUBECONFIG.into()));
     let after = whole().host("w1", |kube| {
         kube.kubeconfigs.insert(KUBECONFIG.into(), url.into());
-        kube.facts.unreachable.insert(url.into(), "timed out".into());
+        kube.facts.edges.unreachable.insert(url.into(), "timed out".into());
     });
     assert!(worse(&before, &after)[0].ends_with("kubelet.conf is unreachable: timed out"));
     assert!(worse(&after, &after).is_empty());

@@ -43,7 +43,7 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
     }
     let is_bare = cluster.components().is_some_and(|components| components.bare);
     let lacks = |kube: &KubeHost| {
-        kube.facts.lacks_kubeadm_config || (is_bare && kube.tools.contains_key("kubeadm"))
+        kube.facts.kubeadm.lacks_kubeadm_config || (is_bare && kube.tools.contains_key("kubeadm"))
     };
     let is_listed = |wanted| cluster.node(&cluster.name(wanted)).is_some();
     let seen = if serving(cluster).any(lacks) {
@@ -93,9 +93,9 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
     let api = kube
         .api
         .as_ref()
-        .filter(|_| kube.tools.contains_key("kubeadm") || facts.admin_error.is_some())?;
+        .filter(|_| kube.tools.contains_key("kubeadm") || facts.api.admin_error.is_some())?;
     let path = &kube.layout.admin_conf();
-    let damaged = facts.damaged.get(path).and_then(|damage| {
+    let damaged = facts.inputs.damaged.get(path).and_then(|damage| {
         let mut fault = known_errors::damaged_file("admin.conf on WHO is damaged", path, damage);
         if damage == MISSING && kube.layout.kubeconfig.is_found() {
             was_lost(node, path).then_some(())?;
@@ -108,7 +108,7 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
         Some(fault)
     });
     let edge = edges::to_api(node, OPERATOR);
-    let fault = match (damaged, &facts.admin_error) {
+    let fault = match (damaged, &facts.api.admin_error) {
         (Some(fault), _) => Some(fault),
         (None, Some(error)) => {
             let remedy = if error.contains("(Forbidden)") {
@@ -140,7 +140,7 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
             **path == other.layout.admin_conf()
                 || (*server == url && **path == other.layout.kubelet_kubeconfig.value)
         });
-        used.any(|(_, server)| !other.facts.unreachable.contains_key(server))
+        used.any(|(_, server)| !other.facts.edges.unreachable.contains_key(server))
     };
     Some(Fault { fatal: !hosts().any(reaches), ..fault }.into())
 }
@@ -175,8 +175,8 @@ pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
 fn unreachable(node: &Node<'_>, path: &str, url: &str) -> Option<Fault> {
     let cluster = node.host.cluster;
     let error =
-        node.kube.facts.unreachable.get(url).filter(|_| serving(cluster).next().is_some())?;
-    node.kube.facts.working_edges.iter().all(|it| it != path).then_some(())?;
+        node.kube.facts.edges.unreachable.get(url).filter(|_| serving(cluster).next().is_some())?;
+    node.kube.facts.edges.working_edges.iter().all(|it| it != path).then_some(())?;
     let target = cluster.wanted.nodes.iter().find(|it| it.address.as_deref() == Some(host_of(url)));
     let remedy = format!("check the load balancer, DNS record and firewall for {url}");
     let fault = Fault::new(format!("WHO cannot reach the API at {url}"), remedy)
@@ -187,7 +187,7 @@ fn unreachable(node: &Node<'_>, path: &str, url: &str) -> Option<Fault> {
 /// A policy that denies the probe's ConfigMap is no fault: the leases then show whether writes succeed.
 pub(super) fn admission(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
     let mut writes =
-        serving(cluster).filter_map(|kube| Some((kube.facts.write.as_ref()?, &*kube.facts)));
+        serving(cluster).filter_map(|kube| Some((kube.facts.api.write.as_ref()?, &*kube.facts)));
     let rank = |(write, _): &(&DryRun, &NodeFacts)| match write {
         DryRun::Admitted => 0,
         DryRun::Denied(_) => 1,
@@ -200,7 +200,7 @@ pub(super) fn admission(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<Stat
         DryRun::Denied(error) => stale_leases(cluster).next().and(Some(error))?,
         DryRun::Failed(error) => error,
         DryRun::Unanswered => {
-            let hooks: Vec<String> = facts.webhooks.keys().cloned().collect();
+            let hooks: Vec<String> = facts.api.webhooks.keys().cloned().collect();
             let hooks = (!hooks.is_empty())
                 .then(|| format!("; it may wait for the webhook {}", listed(&hooks, "or")));
             return Some(State::NotChecked(format!(
@@ -227,7 +227,7 @@ pub(super) fn webhook_in<'a>(
     facts: &'a NodeFacts,
     error: &str,
 ) -> Option<(&'a String, &'a String)> {
-    facts.webhooks.iter().find(|(hook, _)| error.contains(&format!("\"{hook}\"")))
+    facts.api.webhooks.iter().find(|(hook, _)| error.contains(&format!("\"{hook}\"")))
 }
 
 fn is_lease(outage: &Outage) -> bool {
@@ -277,7 +277,7 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
     let is_relevant = |error: &&String| {
         ["register node", "node status", "lease"].iter().any(|it| error.contains(it))
     };
-    let error = node.kube.facts.kubelet_errors.iter().rfind(is_relevant);
+    let error = node.kube.facts.pods.kubelet_errors.iter().rfind(is_relevant);
     Some(fault.seen(error.map(|error| format!("the kubelet logs: {error}"))).into())
 }
 

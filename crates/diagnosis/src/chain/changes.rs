@@ -27,10 +27,11 @@ const OF_JOIN: [&str; 3] = ["name", "initial-cluster", "initial-cluster-state"];
 
 /// Lists a recent reboot, recent upgrades, and the newest of `files` that changed after the installation.
 fn on_host(facts: &NodeFacts, files: &[String]) -> Vec<String> {
-    let mut times: Vec<i64> = facts.changed.values().copied().collect();
+    let mut times: Vec<i64> = facts.inputs.changed.values().copied().collect();
     times.sort_unstable();
     let installed = times.get(times.len() / 2).map_or(0, |median| median + AFTER_INSTALLATION);
     let mut newer: Vec<_> = facts
+        .inputs
         .changed
         .iter()
         .filter(|(path, at)| files.contains(path) && **at > installed)
@@ -39,12 +40,14 @@ fn on_host(facts: &NodeFacts, files: &[String]) -> Vec<String> {
     let newer = newer
         .into_iter()
         .take(MOST)
-        .map(|(path, at)| format!("{path} was changed {}", ago(facts.now - at)));
-    let upgrades = facts.upgrades.iter().filter(|(at, _)| facts.now - at < RECENT_UPGRADE);
+        .map(|(path, at)| format!("{path} was changed {}", ago(facts.system.now - at)));
+    let upgrades =
+        facts.system.upgrades.iter().filter(|(at, _)| facts.system.now - at < RECENT_UPGRADE);
     let upgrades = upgrades.map(|(at, package)| {
         format!("upgraded on {}: {package}", rrecover_state::kube::certificates::day(*at))
     });
     let boot = facts
+        .system
         .uptime
         .filter(|uptime| *uptime < DAY)
         .map(|uptime| format!("the host booted {}", ago(uptime)));
@@ -59,8 +62,10 @@ fn since_it_worked(
 ) -> Option<Vec<String>> {
     let record = host.record()?;
     differences.extend(files.iter().filter_map(|path| {
-        let now =
-            host.facts().find_map(|facts| facts.files.get(path)).map(|file| file.masked(path));
+        let now = host
+            .facts()
+            .find_map(|facts| facts.inputs.files.get(path))
+            .map(|file| file.masked(path));
         match (record.files.get(path)?, now) {
             (_, None) => Some(format!("{path} was removed")),
             (then, Some(now)) => (then.digest != now.digest).then(|| format!("{path} was changed")),
@@ -120,12 +125,14 @@ pub(super) fn model<'a>(node: &Node<'a>, pod: Pod) -> Option<Model<'a>> {
     let peer = node.host.peers().filter(is_ready).find_map(|peer| {
         Some(Model {
             who: &peer.wanted.host,
-            manifest: named(&peer.kube.facts.manifests)?,
+            manifest: named(&peer.kube.facts.pods.manifests)?,
             replace: peer.renamed(node),
         })
     });
     peer.or_else(|| Some(own("the newest backup", named(&node.host.archive()?.manifests)?)))
-        .or_else(|| Some(own("kubeadm's saved copy", named(&node.kube.facts.saved_manifests)?)))
+        .or_else(|| {
+            Some(own("kubeadm's saved copy", named(&node.kube.facts.pods.saved_manifests)?))
+        })
 }
 
 impl Model<'_> {

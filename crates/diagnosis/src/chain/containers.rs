@@ -21,12 +21,13 @@ pub(super) fn lost_helpers<'a>(node: &Node<'a>) -> Vec<(&'a String, &'a str)> {
     let (host, facts) = (node.host, &*node.kube.facts);
     let is_needed = |name: &str| {
         let mut of_peers = host.peers().flat_map(|it| &it.kube.facts.runtime.helpers);
-        let is_proven = facts.has_containers && node.object.is_some_and(|it| it.ready == "True");
-        facts.kubelet_errors.iter().any(|it| it.contains("Create") && it.contains(name))
+        let is_proven =
+            facts.cri.has_containers && node.object.is_some_and(|it| it.ready == "True");
+        facts.pods.kubelet_errors.iter().any(|it| it.contains("Create") && it.contains(name))
             || host.record().is_some_and(|it| it.versions.contains_key(name))
             || (!is_proven && of_peers.any(|it| it != name && file_name(it) == name))
     };
-    let damage = |path: &'a String| match facts.damaged.get(path) {
+    let damage = |path: &'a String| match facts.inputs.damaged.get(path) {
         Some(damage) => Some((path, damage.as_str())),
         None => (!path.contains('/') && is_needed(path)).then_some((path, MISSING)),
     };
@@ -41,17 +42,19 @@ pub(super) fn missing_images(node: &Node<'_>) -> Vec<String> {
         let own = &facts.manifests_of(pod.name()).next()?.image;
         let is_new = match node.last_ran(pod) {
             Some(last) => last.spec.image() != own,
-            None => {
-                facts.saved_manifests.iter().any(|it| it.name == pod.name() && it.image != *own)
-            }
+            None => facts
+                .pods
+                .saved_manifests
+                .iter()
+                .any(|it| it.name == pod.name() && it.image != *own),
         };
-        (!is_new && !runs(node, pod) && facts.lacks_images.contains(own)).then(|| own.clone())
+        (!is_new && !runs(node, pod) && facts.cri.lacks_images.contains(own)).then(|| own.clone())
     };
     let mut all: Vec<String> = Pod::ALL.into_iter().filter_map(image).collect();
     if all.len() < 2 {
         all.clear();
     }
-    facts.lacks_sandbox_image.iter().cloned().chain(all).collect()
+    facts.cri.lacks_sandbox_image.iter().cloned().chain(all).collect()
 }
 
 /// Returns the fault of a runtime that answers, but starts no container.

@@ -24,10 +24,11 @@ impl Peer<'_> {
     pub(super) fn renamed(self, node: &Node<'_>) -> IndexMap<String, String> {
         let identity = |wanted: &WantedNode, kube: &KubeHost, advertised: Option<String>| {
             let address = advertised.or(wanted.address.clone()).unwrap_or_default();
-            [node.host.cluster.name(wanted), kube.facts.hostname.clone(), address]
+            [node.host.cluster.name(wanted), kube.facts.system.hostname.clone(), address]
         };
         let flag = "advertise-address";
-        let theirs = self.kube.facts.manifests.iter().find_map(|it| it.flags.get(flag).cloned());
+        let theirs =
+            self.kube.facts.pods.manifests.iter().find_map(|it| it.flags.get(flag).cloned());
         let own = node
             .host
             .wanted

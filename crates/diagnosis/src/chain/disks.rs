@@ -41,7 +41,7 @@ pub fn unmounted(
         used.iter().any(|it| Path::new(it).starts_with(point) || Path::new(point).starts_with(it))
     };
     let (point, file) =
-        host.facts().flat_map(|it| &it.unmounted).find(|(point, _)| is_used(point))?;
+        host.facts().flat_map(|it| &it.system.unmounted).find(|(point, _)| is_used(point))?;
     let seen = Warning::UNMOUNTED.raise(
         &wanted.consent.acknowledged,
         &format!("{point} is in {file}, but is not mounted"),
@@ -58,7 +58,7 @@ pub(super) fn writable(node: &Node<'_>) -> Option<State> {
         let fault = Fault::new("the disk of WHO is full", "free up disk space on WHO");
         return Some(fault.seen(full).verdict(NodeVerdict::DiskFull).into());
     }
-    let read_only = Some(&node.kube.facts.read_only).filter(|paths| !paths.is_empty())?;
+    let read_only = Some(&node.kube.facts.system.read_only).filter(|paths| !paths.is_empty())?;
     let remedy = on_hosts(
         "check the disk of WHO for errors, then remount it read-write",
         "dmesg --level err",
@@ -100,8 +100,10 @@ pub fn nearly_full(view: &EtcdView<'_>) -> Option<Remedy> {
 
 /// Warns of a disk on which writes time out and leaders change, whatever state the cluster is in at the moment.
 pub fn slow(view: &EtcdView<'_>) -> Option<Remedy> {
-    let slow: Vec<&EtcdNode<'_>> =
-        view.members().filter(|it| it.etcd().is_some_and(|it| it.slow_disk.is_some())).collect();
+    let slow: Vec<&EtcdNode<'_>> = view
+        .members()
+        .filter(|it| it.etcd().is_some_and(|it| it.log.slow_disk.is_some()))
+        .collect();
     let advice =
         format!("give etcd on {} a faster disk, or one that nothing else writes to", names(&slow));
     Warning::SLOW_DISK

@@ -11,7 +11,7 @@ pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
     let is_its = |it: &&BrokenEdge| {
         it.client == client && (client != OPERATOR || it.file == node.kube.layout.admin_conf())
     };
-    let edge = node.kube.facts.broken_edges.iter().find(is_its)?;
+    let edge = node.kube.facts.edges.broken_edges.iter().find(is_its)?;
     // A server that shows its certificate runs, even if the probe cannot ask it either.
     let has_answered =
         matches!(edge.stage, Stage::ServerCa | Stage::ServerCertificate | Stage::ClientCertificate);
@@ -24,9 +24,10 @@ pub(super) fn to_etcd(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;
     (!node.host.cluster.serves(&node.host.name)).then_some(())?;
     let is_its = |it: &&BrokenEdge| {
-        it.client == Pod::ApiServer.name() && !facts.working_edges.contains(&it.file)
+        it.client == Pod::ApiServer.name() && !facts.edges.working_edges.contains(&it.file)
     };
-    let edge = facts.broken_edges.iter().find(is_its).cloned().or_else(|| denied_by_etcd(node))?;
+    let edge =
+        facts.edges.broken_edges.iter().find(is_its).cloned().or_else(|| denied_by_etcd(node))?;
     Some(
         Fault {
             changes: super::changes::of_pod(node, Pod::ApiServer),
@@ -58,7 +59,8 @@ pub(super) fn unchecked(node: &Node<'_>) -> Option<State> {
         "kubelet" => node.object.is_some_and(|it| it.ready == "True"),
         _ => client == Pod::ApiServer.name() && cluster.serves(&node.host.name),
     };
-    let open = node.kube.facts.unchecked_edges.iter().filter(|(client, _)| !is_proven(client));
+    let open =
+        node.kube.facts.edges.unchecked_edges.iter().filter(|(client, _)| !is_proven(client));
     let open: Vec<_> =
         open.map(|(client, why)| format!("the connection of {client} ({why})")).collect();
     (!open.is_empty()).then(|| State::NotChecked(open.join(", ")))

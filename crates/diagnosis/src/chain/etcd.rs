@@ -27,7 +27,7 @@ pub(super) fn unit(host: &Host<'_>) -> Option<State> {
         services::lost_files(host, facts, (&facts.etcd, node.etcd()?.unit)).next()
     {
         fault = known_errors::damaged_file(&fault.summary, path, damage).seen(fault.evidence);
-    } else if node.etcd()?.unit == Unit::Absent && facts.now > 0 {
+    } else if node.etcd()?.unit == Unit::Absent && facts.system.now > 0 {
         fault = services::absent(&fault.summary, name).seen(fault.evidence);
     }
     if !fault.repaired_by_start {

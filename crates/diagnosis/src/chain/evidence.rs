@@ -44,7 +44,8 @@ pub fn gaps(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, 
             causes().map(|it| it.link).chain(lost).any(|link| needs_objects(&node, link))
         });
         let probed = host.etcd.and_then(|(_, it)| it.etcd()).map(|etcd| etcd.data.path.clone());
-        let manifests = host.facts().flat_map(|it| it.manifests.iter().chain(&it.moved_manifests));
+        let manifests =
+            host.facts().flat_map(|it| it.pods.manifests.iter().chain(&it.pods.moved_manifests));
         let named = manifests.filter_map(|it| it.spec.as_ref()?.data_dir());
         let last = host.last_data_dir();
         let data = (searches || objects)
@@ -67,13 +68,13 @@ fn has_lost_etcd(host: &Host<'_>) -> bool {
     let Some(etcd) = host.etcd.and_then(|(_, it)| it.etcd()) else { return false };
     if !has_pod(host) {
         let has_lost_file =
-            etcd.facts.etcd.needs.iter().any(|it| etcd.facts.damaged.contains_key(it));
+            etcd.facts.etcd.needs.iter().any(|it| etcd.facts.inputs.damaged.contains_key(it));
         return has_lost_file && etcd.layout.as_ref().is_some_and(|it| !it.has_member());
     }
     host.node().is_some_and(|node| {
         let facts = &node.kube.facts;
-        facts.static_pod_path.is_some()
-            && !facts.etcd_stopped
+        facts.pods.static_pod_path.is_some()
+            && !facts.pods.etcd_stopped
             && node.specs(Pod::Etcd).next().is_none()
     })
 }
@@ -85,15 +86,15 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
         Link::Runtime | Link::Kubelet => {
             let mut needed = facts.kubelet.needs.iter().chain(&facts.runtime.needs);
             return objects.versions.is_empty()
-                && needed.any(|it| facts.is_binary(it) && facts.damaged.contains_key(it));
+                && needed.any(|it| facts.is_binary(it) && facts.inputs.damaged.contains_key(it));
         }
-        Link::Manifest(Pod::Etcd) | Link::EtcdPod if facts.etcd_stopped => return false,
+        Link::Manifest(Pod::Etcd) | Link::EtcdPod if facts.pods.etcd_stopped => return false,
         Link::Manifest(pod) | Link::Controller(pod) | Link::Edge(pod) => pod,
         Link::EtcdPod => Pod::Etcd,
         Link::ApiServer => Pod::ApiServer,
         _ => return false,
     };
-    if encryption_configuration(node).is_some_and(|path| facts.damaged.contains_key(&path)) {
+    if encryption_configuration(node).is_some_and(|path| facts.inputs.damaged.contains_key(&path)) {
         return objects.encryption_keys.is_none();
     }
     let (last, own) = (node.last_ran(pod), node.specs(pod).collect::<Vec<_>>());
@@ -114,7 +115,7 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
 pub fn records(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, Record> {
     let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
     let record = |host: &Host<'_>| {
-        let at = host.facts().map(|facts| facts.now).max().filter(|now| *now > 0)?;
+        let at = host.facts().map(|facts| facts.system.now).max().filter(|now| *now > 0)?;
         let is_healthy = host.etcd.is_none_or(|(_, member)| member.healthy())
             && host.node().is_none_or(|node| node.object.is_some())
             && Chain::of_one(host).broken.iter().all(|it| it.link == Link::AdminKubeconfig);
@@ -136,7 +137,7 @@ pub fn records(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<Strin
 fn pods(node: &Node<'_>) -> Option<IndexMap<String, RanPod>> {
     let ran = |pod: Pod| {
         let spec = node.last_ran(pod).filter(|it| it.origin == Origin::Container)?.spec.masked();
-        let uid = node.kube.facts.containers.get(pod.name()).and_then(|it| it.uid.clone());
+        let uid = node.kube.facts.pods.containers.get(pod.name()).and_then(|it| it.uid.clone());
         Some((pod.name().to_owned(), RanPod { spec, uid }))
     };
     Pod::ALL.into_iter().filter(|pod| node.specs(*pod).next().is_some()).map(ran).collect()
@@ -150,15 +151,21 @@ fn files(host: &Host<'_>, facts: &NodeFacts) -> IndexMap<String, File> {
         .chain(facts.server.iter().map(|it| &it.service));
     let of_units = units
         .flat_map(|it| it.needs.iter().chain(&it.reads).map(|path| (path.clone(), it.started)));
-    let of_pods =
-        facts.manifests.iter().flat_map(|it| it.inputs().filter_map(|(_, path)| it.on_host(path)));
-    let others =
-        facts.files.iter().filter(|(path, it)| it.server.is_some() || other_half(path).is_some());
+    let of_pods = facts
+        .pods
+        .manifests
+        .iter()
+        .flat_map(|it| it.inputs().filter_map(|(_, path)| it.on_host(path)));
+    let others = facts
+        .inputs
+        .files
+        .iter()
+        .filter(|(path, it)| it.server.is_some() || other_half(path).is_some());
     let others = of_pods.chain(others.map(|(path, _)| path.clone())).map(|path| (path, None));
     let recorded = |(path, started): (String, Option<i64>)| {
         let now = host.file(&path);
         // A file that is moved into place keeps its modification time.
-        let changed = facts.changed.get(&path).copied().max(now.map(|it| it.written));
+        let changed = facts.inputs.changed.get(&path).copied().max(now.map(|it| it.written));
         let is_unread =
             |at: &i64| !is_pem(&path) && (now.is_none() || changed > Some(at + ROUNDED));
         let (unread, now) = (started.filter(is_unread), now.map(|it| it.masked(&path)));

@@ -82,7 +82,7 @@ pub(super) fn identity(node: &Node<'_>) -> Option<State> {
 /// Only listen addresses are compared: an advertised address may belong to a NAT gateway.
 pub(super) fn address(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;
-    let own: Vec<IpAddr> = facts.addresses.iter().filter_map(|it| it.parse().ok()).collect();
+    let own: Vec<IpAddr> = facts.system.addresses.iter().filter_map(|it| it.parse().ok()).collect();
     let manifest = facts.manifests_of(Pod::Etcd.name()).next().filter(|_| !own.is_empty())?;
     let flags = ["listen-peer-urls", "listen-client-urls"].map(|flag| manifest.flags.get(flag));
     let urls = flags.into_iter().flatten().flat_map(|urls| urls.split(','));
@@ -105,9 +105,10 @@ pub(super) fn address(node: &Node<'_>) -> Option<State> {
 /// A node name that differs from the hostname is normal with `--hostname-override`, so the kubelet's log must confirm.
 pub(super) fn hostname(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;
-    let (name, hostname) = (node.kube.node.as_ref()?, &facts.hostname);
+    let (name, hostname) = (node.kube.node.as_ref()?, &facts.system.hostname);
     let quoted = format!("\"{hostname}\"");
-    let error = facts.kubelet_errors.iter().rfind(|it| name != hostname && it.contains(&quoted))?;
+    let error =
+        facts.pods.kubelet_errors.iter().rfind(|it| name != hostname && it.contains(&quoted))?;
     let remedy = format!("set the hostname of WHO back to `{name}`, then restart the kubelet");
     let seen =
         format!("the hostname is `{hostname}`, but the kubelet's certificate is for `{name}`");

@@ -16,7 +16,7 @@ const LIMIT: &str = "resources.limits.memory";
 const LISTENS: i64 = 20;
 
 fn exit<'a>(node: &Node<'a>, pod: Pod) -> Option<&'a Exit> {
-    node.kube.facts.exits.get(pod.name())
+    node.kube.facts.pods.exits.get(pod.name())
 }
 
 /// Whether the pod is down, or has been restarted more than once. A single kill that it has recovered from is no fault.
@@ -43,21 +43,21 @@ pub(super) fn memory(node: &Node<'_>) -> Option<State> {
 pub(super) fn repeated(node: &Node<'_>) -> Option<State> {
     let facts = &node.kube.facts;
     let is_doomed = |pod: &Pod| {
-        let listens = started(node, *pod).is_some_and(|at| facts.now - at >= LISTENS);
-        (listens && facts.stops.get(pod.name()).is_some_and(|it| it.failure.is_some()))
+        let listens = started(node, *pod).is_some_and(|at| facts.system.now - at >= LISTENS);
+        (listens && facts.pods.stops.get(pod.name()).is_some_and(|it| it.failure.is_some()))
             || (suffers(node, *pod) && exit(node, *pod).is_some_and(Exit::lacked_memory))
     };
     let pod = Pod::ALL.into_iter().filter(|pod| node.works(*pod)).find(is_doomed)?;
     let summary = format!("{} on WHO is killed again and again", pod.name());
     let fault = for_memory(node, pod, &summary)
-        .or_else(|| Some(by_kubelet(node, pod, &summary, facts.stops.get(pod.name())?)))?;
+        .or_else(|| Some(by_kubelet(node, pod, &summary, facts.pods.stops.get(pod.name())?)))?;
     Some(Fault { independent: false, ..fault }.into())
 }
 
 /// Returns the fault of a pod that does not work because it was killed.
 pub(super) fn fault(node: &Node<'_>, pod: Pod, summary: &str) -> Option<Fault> {
     // An operator or a run may have stopped it once.
-    let stops = node.kube.facts.stops.get(pod.name());
+    let stops = node.kube.facts.pods.stops.get(pod.name());
     let stops = stops.filter(|it| it.count > 1 && (it.has_last || runs(node, pod)));
     for_memory(node, pod, summary).or_else(|| Some(by_kubelet(node, pod, summary, stops?)))
 }

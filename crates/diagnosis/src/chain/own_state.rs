@@ -31,11 +31,11 @@ pub(super) fn unusable<'a>(host: &Host<'a>) -> Vec<(&'a String, &'static str)> {
     let Some(kube) = host.status.and_then(|it| it.kube()) else { return Vec::new() };
     let (facts, error) = (&*kube.facts, exit_error(&kube.facts));
     let is_early = |path: &String| {
-        let file = facts.state_files.get(path).filter(|it| it.kind == Kind::Cache);
+        let file = facts.inputs.state_files.get(path).filter(|it| it.kind == Kind::Cache);
         file.is_some() && clocks::early(host, kube).any(|it| it.path == *path)
     };
-    let is_torn = |path: &String| facts.state_files.get(path).is_some_and(|it| it.is_torn);
-    let has_early = facts.state_files.keys().any(is_early);
+    let is_torn = |path: &String| facts.inputs.state_files.get(path).is_some_and(|it| it.is_torn);
+    let has_early = facts.inputs.state_files.keys().any(is_early);
     let damage = |path: &String, file: &StateFile| match file.kind {
         _ if file.is_torn => Some("is empty or incomplete"),
         Kind::Checkpoint => error.contains(file_name(path)).then_some("is rejected"),
@@ -51,7 +51,8 @@ pub(super) fn unusable<'a>(host: &Host<'a>) -> Vec<(&'a String, &'static str)> {
             (has_early && file_name(path).contains(".json")).then_some("may not be valid yet")
         }
     };
-    let all = facts.state_files.iter().filter_map(|(path, it)| Some((path, damage(path, it)?)));
+    let all =
+        facts.inputs.state_files.iter().filter_map(|(path, it)| Some((path, damage(path, it)?)));
     let all: Vec<_> = all.filter(|(path, _)| !host.was_changed(path)).collect();
     if all.iter().all(|(path, _)| path.ends_with(OPTIONAL)) { Vec::new() } else { all }
 }
@@ -79,10 +80,10 @@ pub(super) fn is_rebuilt(host: &Host<'_>, path: &str) -> bool {
     };
     let has_datastore = facts.server.as_ref().is_some_and(|it| {
         it.has_token && it.damage().or(it.suspicion()).is_none() && it.deleted.is_none()
-    }) && host
-        .etcd
-        .is_none_or(|(_, it)| it.etcd().is_some_and(|it| it.has_data() && !it.database_damaged));
-    facts.state_files.get(path).is_some_and(|it| match it.kind {
+    }) && host.etcd.is_none_or(|(_, it)| {
+        it.etcd().is_some_and(|it| it.has_data() && !it.stored.database_damaged)
+    });
+    facts.inputs.state_files.get(path).is_some_and(|it| match it.kind {
         Kind::Checkpoint => true,
         // A kubelet that is given a certificate issues none.
         Kind::Cache => !host.sets(&facts.kubelet, "tlscertfile"),
@@ -92,7 +93,7 @@ pub(super) fn is_rebuilt(host: &Host<'_>, path: &str) -> bool {
 
 /// Returns why moving a file aside may lose something; `None` if its process creates all that it had again.
 pub(super) fn doubt(host: &Host<'_>, path: &str) -> Option<&'static str> {
-    let found = host.facts().find_map(|it| Some((it, it.state_files.get(path)?)));
+    let found = host.facts().find_map(|it| Some((it, it.inputs.state_files.get(path)?)));
     let Some((facts, file)) = found.filter(|_| is_rebuilt(host, path)) else {
         return Some("nothing is known to create it again");
     };
@@ -110,7 +111,7 @@ pub(super) fn doubt(host: &Host<'_>, path: &str) -> Option<&'static str> {
         Kind::Checkpoint if !file.is_torn && exit_error(facts).contains("configured policy") => {
             Some("the kubelet then starts with a policy that it has not run")
         }
-        Kind::Checkpoint if may_assign && facts.has_containers => Some(
+        Kind::Checkpoint if may_assign && facts.cri.has_containers => Some(
             "the kubelet may then give the CPUs, memory or devices of running containers to others",
         ),
         _ => None,
@@ -135,13 +136,13 @@ pub(super) fn runtime_database<'a>(host: &Host<'a>) -> Option<&'a RuntimeDatabas
             .runtime
             .as_ref()
             .is_some_and(|(_, it)| matches!(it, Unit::Activating | Unit::Failed))
-        || facts.runtime.started.is_none_or(|at| facts.now - at < JUST_STARTED)
-        || facts.cri_error.is_some()
-        || facts.kubelet_errors.iter().any(is_about_it)
+        || facts.runtime.started.is_none_or(|at| facts.system.now - at < JUST_STARTED)
+        || facts.cri.error.is_some()
+        || facts.pods.kubelet_errors.iter().any(is_about_it)
         || host.node().is_some_and(|node| super::containers::unstarted(&node).next().is_some());
     // The log of a stopped server may be old, so it is started first.
     let is_stopped = facts.server.as_ref().is_some_and(|it| it.state == Unit::Inactive);
-    facts.runtime_database.as_ref().filter(|_| fails && !was_cleared && !is_stopped)
+    facts.cri.runtime_database.as_ref().filter(|_| fails && !was_cleared && !is_stopped)
 }
 
 /// Returns the fault of a containerd that fails to read its database.

@@ -24,7 +24,12 @@ pub(super) fn not_started<'a>(facts: &'a NodeFacts, name: &str) -> Option<&'a St
         names.iter().any(|name| error.contains(name))
             && !ABOUT_API.iter().any(|it| error.contains(it))
     };
-    facts.kubelet_errors.iter().rfind(is_about).filter(|error| !error.contains("CrashLoopBackOff"))
+    facts
+        .pods
+        .kubelet_errors
+        .iter()
+        .rfind(is_about)
+        .filter(|error| !error.contains("CrashLoopBackOff"))
 }
 
 pub(super) fn log(directory: &str, pod: Pod) -> String {

@@ -21,9 +21,10 @@ const UNPROVEN: i64 = 45;
 pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<State> {
     let (facts, name) = (&node.kube.facts, pod.name());
     is_expected(node, pod).then_some(())?;
-    let Some(directory) = &facts.static_pod_path else {
+    let Some(directory) = &facts.pods.static_pod_path else {
         let why = "the manifests, because the kubelet's configuration cannot be read";
-        return (pod == Pod::ApiServer && facts.now > 0).then(|| State::NotChecked(why.to_owned()));
+        return (pod == Pod::ApiServer && facts.system.now > 0)
+            .then(|| State::NotChecked(why.to_owned()));
     };
     let fault = match facts.manifests_of(name).collect::<Vec<_>>()[..] {
         [] => absent(node, pod, directory)?,
@@ -63,11 +64,14 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
     let is_running = runs(node, pod) && node.kube.kubelet == Unit::Active;
     let may_define =
         |it: &PodManifest| it.error.is_some() || it.image.contains(name) || it.name.contains(name);
-    if is_running && (elsewhere || directory.is_empty() || facts.manifests.iter().any(may_define)) {
+    if is_running
+        && (elsewhere || directory.is_empty() || facts.pods.manifests.iter().any(may_define))
+    {
         return None;
     }
     let path = node.manifest_path(pod)?;
-    let error = facts.manifests.iter().find(|it| it.path == path).and_then(|it| it.error.as_ref());
+    let error =
+        facts.pods.manifests.iter().find(|it| it.path == path).and_then(|it| it.error.as_ref());
     let mut fault = known_errors::damaged_file(&summary, &path, error.map_or(MISSING, |it| it));
     if error.is_none() && (elsewhere || directory.is_empty()) {
         let is = if directory.is_empty() { "not set" } else { directory };
@@ -82,7 +86,7 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
         // A run or an operator has moved the manifest aside, to a place where the recovery finds it.
         fault.remedy = Remedy::default().by(PLAY);
         fault.repaired_by_start = true;
-    } else if let Some(saved) = facts.saved_manifests.iter().find(|it| it.name == name) {
+    } else if let Some(saved) = facts.pods.saved_manifests.iter().find(|it| it.name == name) {
         fault.remedy.what += &format!("; kubeadm saved {} before its last upgrade", saved.path);
     }
     // It may have answered the probe a moment before it closed its port.
@@ -111,10 +115,10 @@ fn unusable(node: &Node<'_>, pod: Pod, manifest: &PodManifest) -> Option<Fault> 
     manifest.inputs().find_map(|(flag, path)| match manifest.on_host(path) {
         Some(file) => {
             let summary = format!("{name} on WHO needs a damaged file");
-            Some(known_errors::damaged_file(&summary, &file, facts.damaged.get(&file)?))
+            Some(known_errors::damaged_file(&summary, &file, facts.inputs.damaged.get(&file)?))
         }
         // The image itself may contain the file, so only the container's error is evidence.
-        None if facts.exits.get(name)?.error.as_ref()?.contains(path) => {
+        None if facts.pods.exits.get(name)?.error.as_ref()?.contains(path) => {
             Some(unmounted(format!("{name} on WHO cannot see a file that it needs"), flag, path))
         }
         None => None,
@@ -130,7 +134,7 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
         let independent = fault.independent && node.kube.kubelet == Unit::Active;
         return Fault { independent, changes: changes::of_pod(node, pod), ..fault };
     }
-    let exit = facts.exits.get(name).map(|exit| format!("{name} exited: {exit}"));
+    let exit = facts.pods.exits.get(name).map(|exit| format!("{name} exited: {exit}"));
     let (quote, log) = match (not_started(facts, name).filter(|_| !runs(node, pod)), exit) {
         (None, Some(exit)) => (Some(exit), log(&node.kube.layout.pod_log_dir, pod)),
         (error, _) => {
@@ -173,11 +177,11 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
 /// memory limit that it has reached.
 pub(super) fn error(node: &Node<'_>, pod: Pod) -> Option<String> {
     let facts = &node.kube.facts;
-    let exit = facts.exits.get(pod.name()).and_then(|exit| exit.error.as_ref());
+    let exit = facts.pods.exits.get(pod.name()).and_then(|exit| exit.error.as_ref());
     let limit = kills::blamed_limit(node, pod);
     let all = [
         exit,
-        facts.etcd_error.as_ref().filter(|_| pod == Pod::ApiServer),
+        facts.pods.etcd_error.as_ref().filter(|_| pod == Pod::ApiServer),
         not_started(facts, pod.name()),
         limit.as_ref(),
     ];
@@ -196,7 +200,7 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
             NodeVerdict::ApiServerDown,
             format!("the API server is not ready: {} fails", api.failing.join(", ")),
         ),
-        Err(_) if kube.facts.admin_error.is_some() && runs(node, Pod::ApiServer) => {
+        Err(_) if kube.facts.api.admin_error.is_some() && runs(node, Pod::ApiServer) => {
             return Some(State::NotChecked("the API server could not be queried".to_owned()));
         }
         Err(error) => {
@@ -214,8 +218,8 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
     };
     let mut fault = failure(node, Pod::ApiServer, summary).verdict(verdict);
     // Its probes also fail while it cannot connect to etcd.
-    let was_killed =
-        kube.facts.etcd_error.is_none() && kills::fault(node, Pod::ApiServer, summary).is_some();
+    let was_killed = kube.facts.pods.etcd_error.is_none()
+        && kills::fault(node, Pod::ApiServer, summary).is_some();
     if waits_for_etcd(node) && !fault.independent && !was_killed {
         let has_quorum = node.host.etcd.is_some_and(|(view, _)| view.quorum.present);
         let first = if has_quorum { "" } else { "repair etcd first; if etcd is healthy, " };
@@ -227,7 +231,7 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
             Remedy::from("the API server cannot reach its own port: check the firewall of WHO")
                 .by("rrecover exec -b HOSTS -- iptables -S");
     }
-    if let Some(error) = &kube.facts.etcd_error {
+    if let Some(error) = &kube.facts.pods.etcd_error {
         fault.evidence.insert(0, format!("the API server cannot connect to etcd: {error}"));
     } else if fault.evidence.is_empty() || runs(node, Pod::ApiServer) {
         fault.evidence.insert(0, seen);
@@ -274,10 +278,11 @@ fn url(line: &str) -> Option<&str> {
 /// file is about to exit. Otherwise a running controller is not checked further here: its lease shows whether it works.
 pub(super) fn controller(node: &Node<'_>, pod: Pod) -> Option<State> {
     let (facts, name) = (&node.kube.facts, pod.name());
-    let is_known = facts.static_pod_path.is_some() && is_expected(node, pod);
+    let is_known = facts.pods.static_pod_path.is_some() && is_expected(node, pod);
     let has_damage =
         facts.manifests_of(name).any(|manifest| unusable(node, pod, manifest).is_some());
-    let is_down = started(node, pod).is_none_or(|at| facts.now - at < UNPROVEN && has_damage);
+    let is_down =
+        started(node, pod).is_none_or(|at| facts.system.now - at < UNPROVEN && has_damage);
     (is_known && is_down).then_some(())?;
     let mut fault = failure(node, pod, &format!("{name} is down on WHO"));
     if fault.evidence.is_empty() {

@@ -92,7 +92,7 @@ pub fn is_starting(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
         matches!(kube.api, Some(Ok(_)))
             && service
                 .and_then(|it| it.started)
-                .is_some_and(|at| kube.facts.now - at < SERVER_START.into())
+                .is_some_and(|at| kube.facts.system.now - at < SERVER_START.into())
     };
     if !status.hosts.values().filter_map(|host| host.kube()).any(is_young) {
         return false;
@@ -136,7 +136,7 @@ pub fn is_stuck(wanted: &WantedCluster, status: &ClusterStatus) -> bool {
             .hosts
             .values()
             .filter_map(|host| host.kube())
-            .any(|kube| kube.facts.lacks_kubeadm_config)
+            .any(|kube| kube.facts.kubeadm.lacks_kubeadm_config)
 }
 
 fn lacks_images(node: &Node<'_>) -> bool {
@@ -170,14 +170,15 @@ fn stays_broken(node: &Node<'_>, cause: &Broken) -> bool {
         Link::Controller(pod) => pod,
         _ => return false,
     };
-    let Some(exit) = facts.exits.get(pod.name()).map(|it| it.to_string().to_lowercase()) else {
+    let Some(exit) = facts.pods.exits.get(pod.name()).map(|it| it.to_string().to_lowercase())
+    else {
         return false;
     };
     // The kubelet may not have tried an edit yet.
     let mut files =
         facts.manifests_of(pod.name()).flat_map(|it| it.inputs_on_host().chain([it.path.clone()]));
-    let is_edited = facts.logged_pods.get(pod.name()).is_some_and(|(_, logged)| {
-        files.any(|path| facts.changed.get(&path).is_some_and(|at| at > logged))
+    let is_edited = facts.pods.logged_pods.get(pod.name()).is_some_and(|(_, logged)| {
+        files.any(|path| facts.inputs.changed.get(&path).is_some_and(|at| at > logged))
     });
     let repeats = node.kube.logs.get(pod.name()).is_some_and(|it| it.restarts > 1)
         && !pod_state::runs(node, pod)

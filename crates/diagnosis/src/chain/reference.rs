@@ -66,14 +66,16 @@ impl<'a> Host<'a> {
 
     /// Returns a file of the host, unless it is missing or damaged.
     pub(super) fn file(&self, path: &str) -> Option<&'a File> {
-        self.facts().find_map(|it| it.files.get(path).filter(|_| !it.damaged.contains_key(path)))
+        self.facts().find_map(|it| {
+            it.inputs.files.get(path).filter(|_| !it.inputs.damaged.contains_key(path))
+        })
     }
 
     /// Returns the versions of the units' installed binaries, by file name.
     pub(super) fn versions(&self) -> IndexMap<String, String> {
         let etcd = self.status.and_then(|it| it.etcd.as_ref()).filter(|it| it.manifest.is_none());
         let etcd = etcd.and_then(|etcd| Some(("etcd".to_owned(), etcd.tools.etcd.clone()?)));
-        self.facts().flat_map(|facts| facts.versions.clone()).chain(etcd).collect()
+        self.facts().flat_map(|facts| facts.system.versions.clone()).chain(etcd).collect()
     }
 
     /// Returns the newer of the records in the state directory and in the backup, unless it is outdated.
@@ -161,22 +163,22 @@ impl Node<'_> {
         match pod {
             Pod::Etcd => host.status.is_some_and(|status| status.own().is_some()),
             Pod::ApiServer => host.cluster.serves(&host.name),
-            _ => started(self, pod).is_some_and(|at| self.kube.facts.now - at >= PROVEN),
+            _ => started(self, pod).is_some_and(|at| self.kube.facts.system.now - at >= PROVEN),
         }
     }
 
     /// Returns the path of the pod's manifest: with the extension that it has, or else with kubeadm's.
     pub(super) fn manifest_path(&self, pod: Pod) -> Option<String> {
-        let directory = self.kube.facts.static_pod_path.as_ref()?.trim_end_matches('/');
+        let directory = self.kube.facts.pods.static_pod_path.as_ref()?.trim_end_matches('/');
         let paths = EXTENSIONS.map(|extension| format!("{directory}/{}.{extension}", pod.name()));
-        let is_known = |path: &&String| self.kube.facts.changed.contains_key(*path);
+        let is_known = |path: &&String| self.kube.facts.inputs.changed.contains_key(*path);
         paths.iter().find(is_known).or(paths.first()).cloned()
     }
 
     /// Returns the text of the file at [`Self::manifest_path`], whether or not it is valid.
     pub(super) fn manifest_text(&self, pod: Pod) -> Option<&str> {
         let path = self.manifest_path(pod)?;
-        Some(&self.kube.facts.manifests.iter().find(|it| it.path == path)?.text)
+        Some(&self.kube.facts.pods.manifests.iter().find(|it| it.path == path)?.text)
     }
 
     /// Returns the pod as each valid manifest defines it.
@@ -187,7 +189,11 @@ impl Node<'_> {
     /// Whether the running container, if its runtime has a record of it, may be from this spec.
     pub fn may_run(&self, pod: Pod, spec: &PodSpec) -> bool {
         let facts = &self.kube.facts;
-        facts.containers.get(pod.name()).is_none_or(|it| spec.explains(it, &facts.resolved))
+        facts
+            .pods
+            .containers
+            .get(pod.name())
+            .is_none_or(|it| spec.explains(it, &facts.pods.resolved))
     }
 
     /// Returns what the pod last ran; `None` if no source knows.
@@ -204,7 +210,7 @@ impl Node<'_> {
     fn running(&self, pod: Pod) -> Option<LastRan> {
         let facts = &self.kube.facts;
         // Without a kubelet, the container may be from an earlier manifest.
-        let is_current = facts.containers.contains_key(pod.name())
+        let is_current = facts.pods.containers.contains_key(pod.name())
             || self.kube.processes.contains_key("kubelet");
         let mut fitting = self.specs(pod).filter(|spec| self.may_run(pod, spec));
         let spec = fitting.next().filter(|_| is_current && self.works(pod))?.clone();
@@ -254,7 +260,8 @@ impl Node<'_> {
         let record = record
             .filter(|(own, _)| mirror.as_ref().is_none_or(|(later, ..)| later.uid == own.uid));
         let record = record.map(|(ran, at)| (ran.clone(), Origin::Record(at), None));
-        let logged = facts.logged_pods.get(pod.name()).filter(|_| self.specs(pod).next().is_none());
+        let logged =
+            facts.pods.logged_pods.get(pod.name()).filter(|_| self.specs(pod).next().is_none());
         let checked = |(ran, origin, doubt): (RanPod, Origin, Option<&'static str>)| {
             // The kubelet deletes the logs of a removed pod, and may still have those of its predecessor.
             let other = logged.filter(|(uid, _)| ran.uid.as_ref().is_some_and(|own| own != uid));
@@ -306,7 +313,7 @@ mod tests {
             let cluster = whole().host("w1", |kube| {
                 let (versions, files) = state("1", "a");
                 kube.facts.evidence.record = Some(Record { files, versions, ..Record::default() });
-                (kube.facts.versions, kube.facts.files) = state(version, key);
+                (kube.facts.system.versions, kube.facts.inputs.files) = state(version, key);
             });
             let view = KubeView::new(&cluster.wanted, &cluster.status);
             assert_eq!(Host::new(&view, "w1".into()).record().is_some(), counts, "{version} {key}");

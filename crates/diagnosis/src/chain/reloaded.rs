@@ -29,7 +29,7 @@ pub(super) fn by_etcd(node: &Node<'_>, started: i64) -> Vec<String> {
         paths.iter().map(|path| node.host.file(path).map(|it| &it.permissions)).collect()
     };
     let etcd = node.host.status.and_then(|it| it.etcd.as_ref());
-    let has_peer_pair = etcd.filter(|it| it.peer_key_matches).is_some_and(|etcd| {
+    let has_peer_pair = etcd.filter(|it| it.peers.key_matches).is_some_and(|etcd| {
         match etcd.own_view.as_ref().ok().and_then(|view| view.members.as_deref()) {
             // Nobody connects to a sole member's peer port, so etcd only has to be able to read the pair.
             Some([_]) => permissions(&peer) == permissions(&server),
@@ -44,7 +44,7 @@ pub(super) fn by_etcd(node: &Node<'_>, started: i64) -> Vec<String> {
 fn is_visible(node: &Node<'_>, pod: &PodManifest, path: &str, started: i64) -> bool {
     let is_older_neighbor = |other: String| {
         Path::new(&other).parent() == Path::new(path).parent()
-            && node.kube.facts.changed.get(&other).is_some_and(|at| *at <= started + ROUNDED)
+            && node.kube.facts.inputs.changed.get(&other).is_some_and(|at| *at <= started + ROUNDED)
     };
     pod.mounts.values().flatten().all(|source| source != path)
         && pod.inputs_on_host().any(is_older_neighbor)
@@ -55,9 +55,9 @@ fn is_accepted_by_peers(node: &Node<'_>, etcd: &EtcdHost) -> bool {
     let own_urls = || etcd.config.iter().flat_map(|config| &config.peer_urls);
     let hosts = node.host.cluster.status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let incoming = hosts
-        .flat_map(|other| &other.peer_answers)
+        .flat_map(|other| &other.peers.answers)
         .filter(|(url, _)| own_urls().any(|own| same_url(own, url)));
-    are_accepted(etcd.peer_answers.values()) && are_accepted(incoming.map(|(_, answer)| answer))
+    are_accepted(etcd.peers.answers.values()) && are_accepted(incoming.map(|(_, answer)| answer))
 }
 
 /// Whether some connections were checked, and all of those were accepted. Former members cannot be checked.

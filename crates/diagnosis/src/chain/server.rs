@@ -53,7 +53,7 @@ pub(super) fn database(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
 
 pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let ServerFacts { unit, service, .. } = server;
-    let is_young = service.started.is_none_or(|at| node.kube.facts.now - at < UNPROVEN);
+    let is_young = service.started.is_none_or(|at| node.kube.facts.system.now - at < UNPROVEN);
     let crashes =
         server.has_exited() || (is_young && service.restarts > 1 && service.exit.is_some());
     let works =
@@ -80,7 +80,8 @@ pub(super) fn unit(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let mut fault = services::down(node, &summary, unit, server.state, service);
     // The installer leaves an empty environment file, but no empty configuration.
     let is_emptied = |path: &&String| {
-        path.ends_with("yaml") && node.kube.facts.damaged.get(*path).is_some_and(|it| it == EMPTY)
+        path.ends_with("yaml")
+            && node.kube.facts.inputs.damaged.get(*path).is_some_and(|it| it == EMPTY)
     };
     if crashes && !fault.independent {
         fault = fault
@@ -126,7 +127,7 @@ pub(super) fn pod(server: &ServerFacts, pod: Pod) -> Option<State> {
 
 pub(super) fn api(node: &Node<'_>, server: &ServerFacts) -> Option<State> {
     let lacks_client =
-        node.kube.facts.admin_error.iter().any(|it| it.starts_with("the host has no"));
+        node.kube.facts.api.admin_error.iter().any(|it| it.starts_with("the host has no"));
     let seen = match node.kube.api.as_ref()? {
         Ok(api) if api.failing.is_empty() => return None,
         Ok(api) => format!("the API server is not ready: {} fails", api.failing.join(", ")),
@@ -167,7 +168,7 @@ fn logged(node: &Node<'_>, server: &ServerFacts, summary: &str, seen: String) ->
     let quote = error.map(|error| format!("{} logs: {error}", server.unit));
     let error = error.map_or("", String::as_str);
     let mut fault = fault(error).seen([seen]).seen(quote);
-    let mut ports = node.kube.facts.listeners.iter().map(|it| it.port);
+    let mut ports = node.kube.facts.system.listeners.iter().map(|it| it.port);
     if let Some(port) = ports.find(|port| error.contains(&format!("dial tcp 127.0.0.1:{port}:"))) {
         let what =
             format!("the server cannot reach its own port {port}: check the firewall of WHO");
@@ -180,7 +181,7 @@ fn logged(node: &Node<'_>, server: &ServerFacts, summary: &str, seen: String) ->
 pub(super) fn started_empty(cluster: &KubeView<'_>, kube: &KubeHost) -> Option<String> {
     let server = kube.facts.server.as_ref()?;
     let (born, created) = server.born.zip(server.created)?;
-    (created - born > FIRST_START && kube.facts.now - created < IN_USE).then_some(())?;
+    (created - born > FIRST_START && kube.facts.system.now - created < IN_USE).then_some(())?;
     let (born, created, root) = (local_time(born), local_time(created), &server.root);
     let datastore = match &server.datastore {
         Datastore::Sqlite { path, .. } => path,

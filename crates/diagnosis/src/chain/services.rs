@@ -15,8 +15,11 @@ const OF_RUNTIME: [&str; 3] = ["CreatePodSandbox", "CreateContainerError", "RunC
 pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
     let ((unit, state), facts) = (node.kube.runtime.as_ref()?, &node.kube.facts);
     let summary = "the container runtime is down on WHO";
-    let of_pod =
-        facts.kubelet_errors.iter().rfind(|it| OF_RUNTIME.iter().any(|part| it.contains(part)));
+    let of_pod = facts
+        .pods
+        .kubelet_errors
+        .iter()
+        .rfind(|it| OF_RUNTIME.iter().any(|part| it.contains(part)));
     let lost = of_pod.and_then(|_| lost_files(node.host, facts, (&facts.runtime, *state)).next());
     let fault = if *state != Unit::Active {
         let fault = down(node, summary, unit, *state, &facts.runtime);
@@ -24,7 +27,7 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
         of_database.unwrap_or(fault).verdict(NodeVerdict::RuntimeDown)
     } else if let Some(fault) = own_state::of_runtime(node.host) {
         fault
-    } else if let Some(error) = &facts.cri_error {
+    } else if let Some(error) = &facts.cri.error {
         let fault = known_errors::fault(summary, error, &log(unit));
         fault.seen([format!("{unit} does not answer CRI requests: {error}")])
     } else if let Some((path, damage)) = lost {
@@ -36,7 +39,7 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
         // A ready node shows that the runtime answers the kubelet.
         let is_ready = node.object.is_some_and(|object| object.ready == "True");
         let why = format!("whether {unit} answers CRI requests, which takes crictl");
-        return (facts.cri_unasked && !is_ready && node.kube.api.is_some())
+        return (facts.cri.unasked && !is_ready && node.kube.api.is_some())
             .then_some(State::NotChecked(why));
     };
     Some(with_changes(node, &facts.runtime, fault))
@@ -64,7 +67,7 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
         down(node, summary, "kubelet", Unit::Activating, service)
     } else {
         let (path, damage) =
-            service.needs.iter().find_map(|it| kube.facts.damaged.get_key_value(it))?;
+            service.needs.iter().find_map(|it| kube.facts.inputs.damaged.get_key_value(it))?;
         known_errors::damaged_file("the kubelet on WHO needs a damaged file", path, damage)
     };
     Some(with_changes(node, service, fault))
@@ -78,7 +81,7 @@ pub(super) fn exits(node: &Node<'_>) -> bool {
 /// Whether a running kubelet was only just restarted after it had exited several times.
 fn is_in_crash_loop(node: &Node<'_>) -> bool {
     let (facts, started) = (&node.kube.facts, node.kube.processes.get("kubelet"));
-    let is_young = started.is_none_or(|at| facts.now - at < JUST_STARTED);
+    let is_young = started.is_none_or(|at| facts.system.now - at < JUST_STARTED);
     is_young && facts.kubelet.restarts > 1 && facts.kubelet.exit.is_some()
 }
 
@@ -145,7 +148,8 @@ pub(super) fn down(
 }
 
 pub(super) fn masked(summary: &str, unit: &str, facts: &NodeFacts) -> Fault {
-    let file = facts.damaged.iter().find(|(path, _)| path.ends_with(&format!("/{unit}.service")));
+    let file =
+        facts.inputs.damaged.iter().find(|(path, _)| path.ends_with(&format!("/{unit}.service")));
     let because = file.map(|(path, damage)| format!(", because {path} {damage}"));
     let remedy = on_hosts(&format!("unmask {unit} on WHO"), &format!("systemctl unmask {unit}"));
     let fault = Fault::new(summary, remedy)
@@ -166,7 +170,7 @@ pub(super) fn lost_files<'a>(
     (service, state): (&'a Service, Unit),
 ) -> impl Iterator<Item = (&'a String, &'a String)> {
     let damaged =
-        |paths: &'a [String]| paths.iter().filter_map(|it| facts.damaged.get_key_value(it));
+        |paths: &'a [String]| paths.iter().filter_map(|it| facts.inputs.damaged.get_key_value(it));
     let counts = move |(path, damage): &(&String, &String)| {
         let is_expected = || state != Unit::Inactive && host.has_copy(path);
         !service.needs.contains(path) && (!is_absent(damage) || is_expected())

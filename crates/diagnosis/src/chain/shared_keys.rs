@@ -40,10 +40,12 @@ pub(super) fn keys(kube: &KubeHost, flag: &str) -> Option<(String, BTreeSet<Stri
     (manifest.text.matches(&format!("--{flag}")).count() < 2).then_some(())?;
     let path = manifest
         .on_host(manifest.flags.get(flag)?)
-        .filter(|it| !kube.facts.damaged.contains_key(it))?;
+        .filter(|it| !kube.facts.inputs.damaged.contains_key(it))?;
     let keys: BTreeSet<String> = match flag {
-        ENCRYPTION => kube.facts.encryption_keys.iter().cloned().collect(),
-        _ => kube.facts.files.get(&path)?.identities.iter().map(|it| it.key.clone()).collect(),
+        ENCRYPTION => kube.facts.inputs.encryption_keys.iter().cloned().collect(),
+        _ => {
+            kube.facts.inputs.files.get(&path)?.identities.iter().map(|it| it.key.clone()).collect()
+        }
     };
     (!keys.is_empty()).then_some((path, keys))
 }

@@ -31,16 +31,17 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
 pub(super) fn token_keys(node: &Node<'_>) -> Option<String> {
     let (facts, (path, keys)) =
         (&node.kube.facts, shared_keys::keys(node.kube, shared_keys::TOKEN_KEYS)?);
-    let is_bare = facts.files.get(&path)?.identities.iter().all(|it| it.not_after.is_none());
-    let is_stale =
-        !facts.token_keys.is_empty() && keys.iter().any(|it| !facts.token_keys.contains(it));
+    let is_bare = facts.inputs.files.get(&path)?.identities.iter().all(|it| it.not_after.is_none());
+    let is_stale = !facts.api.token_keys.is_empty()
+        && keys.iter().any(|it| !facts.api.token_keys.contains(it));
     (is_bare && is_stale).then_some(path)
 }
 
 fn replaced(node: &Node<'_>, (name, process): (&str, &str), kubeconfig: &str) -> Option<State> {
     let (facts, started) = (&node.kube.facts, node.kube.processes.get(process)?);
-    let works = facts.working_edges.iter().any(|it| it == kubeconfig);
-    (works && *facts.changed.get(kubeconfig)? > started + ROUNDED).then(|| fault(name, kubeconfig))
+    let works = facts.edges.working_edges.iter().any(|it| it == kubeconfig);
+    (works && *facts.inputs.changed.get(kubeconfig)? > started + ROUNDED)
+        .then(|| fault(name, kubeconfig))
 }
 
 fn fault(name: &str, path: &str) -> State {

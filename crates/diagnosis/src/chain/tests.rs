@@ -8,6 +8,8 @@ use crate::kube_view::{KubeView, NodeVerdict};
 use crate::severity::Severity;
 use crate::testing::{Cluster, whole};
 use rrecover_state::kube::edge::{BrokenEdge, Stage};
+use rrecover_state::kube::facts::PodFacts;
+use rrecover_state::kube::facts::SystemFacts;
 use rrecover_state::kube::facts::{DryRun, NodeFacts};
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::kube::service::Exit;
@@ -30,9 +32,9 @@ fn on_planes(change: impl Fn(&mut KubeHost)) -> Cluster {
 #[test]
 fn a_dead_webhook_is_critical_and_its_repair_is_named() {
     let (conclusion, severity) = concluded(&on_planes(|kube| {
-        kube.facts.write =
+        kube.facts.api.write =
             Some(DryRun::Failed("failed calling webhook \"a.example\": refused".into()));
-        kube.facts.webhooks =
+        kube.facts.api.webhooks =
             [("a.example".into(), "validatingwebhookconfiguration/a".into())].into();
     }));
     assert_eq!((links(&conclusion), severity), (vec![Link::Admission], Severity::Critical));
@@ -45,14 +47,14 @@ fn a_dead_webhook_is_critical_and_its_repair_is_named() {
 #[test]
 fn a_policy_that_denies_the_probe_is_no_fault() {
     let cluster =
-        on_planes(|kube| kube.facts.write = Some(DryRun::Denied("a label is required".into())));
+        on_planes(|kube| kube.facts.api.write = Some(DryRun::Denied("a label is required".into())));
     assert_eq!(concluded(&cluster).1, Severity::Ok);
 }
 
 #[test]
 fn a_question_without_an_answer_is_no_evidence_of_health() {
     let unanswered: [fn(&mut KubeHost); 3] = [
-        |kube| kube.facts.write = Some(DryRun::Unanswered),
+        |kube| kube.facts.api.write = Some(DryRun::Unanswered),
         |kube| kube.api.as_mut().unwrap().as_mut().unwrap().nodes = None,
         |kube| {
             let components =
@@ -72,7 +74,7 @@ fn a_question_without_an_answer_is_no_evidence_of_health() {
 fn a_connection_without_a_result_is_not_checked_unless_its_client_is_ready() {
     let (conclusion, _) = concluded(&whole().host("c1", |kube| {
         let clients = ["kubelet", "kube-scheduler", "kube-apiserver"];
-        kube.facts.unchecked_edges = clients.map(|it| (it.into(), "EOF".into())).into();
+        kube.facts.edges.unchecked_edges = clients.map(|it| (it.into(), "EOF".into())).into();
     }));
     assert_eq!(conclusion.unchecked, ["c1: the connection of kube-scheduler (EOF)"]);
 }
@@ -117,8 +119,11 @@ fn a_manifest_is_compared_with_a_peer_apart_from_names_and_addresses() {
                 flags,
                 ..PodManifest::default()
             }];
-            *kube.facts =
-                NodeFacts { addresses: vec![address.into()], manifests, ..NodeFacts::default() };
+            *kube.facts = NodeFacts {
+                system: SystemFacts { addresses: vec![address.into()], ..SystemFacts::default() },
+                pods: PodFacts { manifests, ..PodFacts::default() },
+                ..NodeFacts::default()
+            };
         }
     };
     let cluster = whole().host("c1", with("10.0.0.1", "RBAC")).host("c2", with("10.0.0.2", "RBCA"));
@@ -136,13 +141,13 @@ fn a_deleted_manifest_is_the_cause_while_its_process_still_shuts_down() {
             kube.processes.extend(["kube-controller", "kube-scheduler"].map(|it| (it.into(), 0)));
             let manifest =
                 |name: &&str| PodManifest { name: (*name).into(), ..PodManifest::default() };
-            kube.facts.manifests = ["kube-controller-manager", "kube-scheduler"]
+            kube.facts.pods.manifests = ["kube-controller-manager", "kube-scheduler"]
                 .iter()
                 .chain(names)
                 .map(manifest)
                 .collect();
-            kube.facts.static_pod_path = Some("/etc/kubernetes/manifests".into());
-            kube.facts.broken_edges = vec![BrokenEdge {
+            kube.facts.pods.static_pod_path = Some("/etc/kubernetes/manifests".into());
+            kube.facts.edges.broken_edges = vec![BrokenEdge {
                 client: "kube-controller-manager".into(),
                 file: "/etc/kubernetes/controller-manager.conf".into(),
                 url: "https://10.0.0.2:6443".into(),

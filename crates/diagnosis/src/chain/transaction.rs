@@ -151,7 +151,7 @@ fn is_seen_to_work(host: &Host<'_>, link: Link) -> bool {
 }
 
 fn loaded_keys<'a>(status: &'a ClusterStatus, host: &str) -> &'a [String] {
-    status.hosts.get(host).and_then(HostStatus::kube).map_or(&[], |it| &it.facts.token_keys)
+    status.hosts.get(host).and_then(HostStatus::kube).map_or(&[], |it| &it.facts.api.token_keys)
 }
 
 #[cfg(test)]
@@ -185,7 +185,7 @@ mod tests {
         let repair =
             [HostRepair::new("c1", String::new(), RepairAction::MoveAside { path: "/a".into() })];
         let with_key =
-            |key: &str| whole().host("c1", |kube| kube.facts.token_keys = vec![key.into()]);
+            |key: &str| whole().host("c1", |kube| kube.facts.api.token_keys = vec![key.into()]);
         let without_runtime =
             whole().host("c1", |kube| kube.runtime = Some(("containerd".into(), Unit::Inactive)));
         for (before, after, expected) in [

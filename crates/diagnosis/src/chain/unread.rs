@@ -99,14 +99,14 @@ impl<'a> Host<'a> {
         });
         let (_, state, facts, service) = of_node.chain(of_etcd).find(|it| it.0 == unit)?;
         let may_exit = service.exit.is_some()
-            && service.started.is_none_or(|at| facts.now - at < JUST_STARTED);
+            && service.started.is_none_or(|at| facts.system.now - at < JUST_STARTED);
         (state == Unit::Active && !may_exit).then_some((facts, service))
     }
 
     /// Returns the files of a running unit that its process has not read as they are now.
     pub(super) fn unread_by(&self, unit: &str) -> IndexSet<String> {
         let Some((facts, service)) = self.running(unit) else { return IndexSet::new() };
-        let is_unread = |path: &&String| match facts.damaged.get(*path) {
+        let is_unread = |path: &&String| match facts.inputs.damaged.get(*path) {
             Some(_) if service.needs.contains(path) => true,
             Some(damage) if is_absent(damage) && self.recorded(path) => true,
             // The kubelet rotates its certificates, and uses them at once.
@@ -116,7 +116,10 @@ impl<'a> Host<'a> {
         let mut unread: IndexSet<String> =
             service.needs.iter().chain(&service.reads).filter(is_unread).cloned().collect();
         unread.extend(service.unloaded.iter().cloned());
-        if unit == "kubelet" && facts.has_swap && !self.sets(&facts.kubelet, "failswaponfalse") {
+        if unit == "kubelet"
+            && facts.system.has_swap
+            && !self.sets(&facts.kubelet, "failswaponfalse")
+        {
             unread.insert(SWAPS.to_owned());
         }
         unread
@@ -146,7 +149,7 @@ impl<'a> Host<'a> {
         let is_same = then.zip(self.file(path)).is_some_and(|(then, now)| {
             then.written <= started + ROUNDED && then.digest == now.masked(path).digest
         });
-        !is_same && facts.changed.get(path).is_some_and(|at| *at > started + ROUNDED)
+        !is_same && facts.inputs.changed.get(path).is_some_and(|at| *at > started + ROUNDED)
     }
 }
 
@@ -160,7 +163,7 @@ impl Node<'_> {
         let inputs = facts.manifests_of(pod.name()).flat_map(PodManifest::inputs_on_host);
         let in_use = if pod == Pod::Etcd { reloaded::by_etcd(self, at) } else { Vec::new() };
         let changed = inputs.filter(|path| {
-            facts.damaged.contains_key(path)
+            facts.inputs.damaged.contains_key(path)
                 || (!in_use.contains(path) && self.host.has_changed(facts, path, at))
         });
         changed.chain(stale::token_keys(self).filter(|_| pod == Pod::ApiServer)).collect()

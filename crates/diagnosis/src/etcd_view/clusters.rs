@@ -20,7 +20,7 @@ pub(super) fn clusters(status: &ClusterStatus) -> Vec<Cluster<'_>> {
     let hosts = status.hosts.iter().filter(|(name, _)| !status.is_second_cluster(name));
     for etcd in hosts.filter_map(|(_, host)| host.etcd.as_ref()) {
         let own = etcd.own_view.iter().map(|view| (true, view));
-        let peers = etcd.peer_views.values().flatten().map(|view| (false, view));
+        let peers = etcd.peers.views.values().flatten().map(|view| (false, view));
         for (own, view) in own.chain(peers) {
             seen.entry(view.cluster_id).or_default().push((own, view));
         }
@@ -62,10 +62,9 @@ fn cluster<'a>(id: u64, seen: &[(bool, &'a MemberView)]) -> Cluster<'a> {
 fn say(cluster: &Cluster<'_>, status: &ClusterStatus) -> (bool, bool, usize, (u64, u64, i64)) {
     let replaced = status.hosts.values().any(|host| {
         host.own().is_some_and(|own| own.cluster_id == cluster.id)
-            && host
-                .etcd
-                .as_ref()
-                .is_some_and(|etcd| etcd.restored.is_some() || etcd.has_left(LeftoverKind::Aside))
+            && host.etcd.as_ref().is_some_and(|etcd| {
+                etcd.marks.restored.is_some() || etcd.has_left(LeftoverKind::Aside)
+            })
     });
     let answering =
         cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id)).count();
@@ -84,6 +83,6 @@ pub(super) fn peer_list(status: &ClusterStatus) -> Option<&PeerList> {
     let hosts =
         status.hosts.iter().filter(|(name, _)| stragglers.iter().all(|one| one.host != *name));
     let etcd = hosts.filter_map(|(_, host)| host.etcd.as_ref());
-    let lists = etcd.filter_map(|etcd| etcd.peer_list.as_ref());
+    let lists = etcd.filter_map(|etcd| etcd.peers.list.as_ref());
     lists.filter(|list| !list.members.is_empty()).max_by_key(|list| list.members.len())
 }

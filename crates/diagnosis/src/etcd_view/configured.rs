@@ -25,7 +25,7 @@ pub(super) fn configured_members(wanted: &WantedCluster, status: &ClusterStatus)
         }
         list.retain(|(_, url)| !has_left(wanted, etcd, url));
         list.sort();
-        let kept = etcd.has_data() || !etcd.leftovers.is_empty();
+        let kept = etcd.has_data() || !etcd.marks.leftovers.is_empty();
         // Configuration restored from a backup lists members whose hosts no longer exist.
         if !kept && wanted.goal == Goal::Bootstrap {
             continue;
@@ -74,14 +74,14 @@ fn only_in_data(status: &ClusterStatus, known: &[Member]) -> Vec<Member> {
         |one: Replica<'_>| Some((one.etcd.last_entry()?, one.etcd.logged_members()?.to_vec()));
     let of_database = |one: Replica<'_>| {
         // A restore by etcd 3.4 leaves the old members in the database, the host's own among them.
-        let stored = one.etcd.stored_members.as_ref().filter(|_| one.ids().len() <= 1)?;
+        let stored = one.etcd.stored.members.as_ref().filter(|_| one.ids().len() <= 1)?;
         let members = stored.iter().map(|it| Member {
             name: it.name.clone(),
             peer_urls: it.peer_urls.clone(),
             learner: it.learner,
             ..Member::default()
         });
-        Some((one.etcd.progress.as_ref().map(|at| (at.term, at.index))?, members.collect()))
+        Some((one.etcd.stored.progress.as_ref().map(|at| (at.term, at.index))?, members.collect()))
     };
     let current = Replica::all(status).filter(|one| !one.is_superseded(status));
     let lists = current.filter_map(|one| of_log(one).or_else(|| of_database(one)));
@@ -108,7 +108,7 @@ fn is_removed(etcd: &EtcdHost, (name, url): &(String, String)) -> bool {
         return logged.iter().any(|it| share_url(&it.peer_urls, &own.peer_urls))
             && logged.iter().all(|it| !has(&it.peer_urls, url));
     }
-    let stored = etcd.stored_members.as_deref().unwrap_or_default();
+    let stored = etcd.stored.members.as_deref().unwrap_or_default();
     stored.iter().any(|it| it.name == own.name || share_url(&it.peer_urls, &own.peer_urls))
         && stored.iter().all(|it| {
             let is_named = !it.name.is_empty() || !it.peer_urls.is_empty();
@@ -135,8 +135,9 @@ fn is_pod(etcd: &EtcdHost) -> bool {
 /// Returns the learners' names from the most advanced database. The configuration does not identify learners.
 fn learners(status: &ClusterStatus) -> Vec<&String> {
     let current = Replica::all(status).filter(|one| !one.is_superseded(status));
-    let newest = current.max_by_key(|one| one.etcd.progress.as_ref().map(|at| (at.term, at.index)));
-    let stored = newest.into_iter().flat_map(|one| one.etcd.stored_members.iter().flatten());
+    let newest =
+        current.max_by_key(|one| one.etcd.stored.progress.as_ref().map(|at| (at.term, at.index)));
+    let stored = newest.into_iter().flat_map(|one| one.etcd.stored.members.iter().flatten());
     stored.filter(|one| one.learner).map(|one| &one.name).collect()
 }
 
@@ -146,7 +147,7 @@ fn joined_later(wanted: &WantedCluster, status: &ClusterStatus, known: &[Member]
     let has_none = |host: &WantedHost| {
         let etcd = status.hosts.get(&host.host).and_then(|seen| seen.etcd.as_ref());
         !host.declared_broken
-            && etcd.is_some_and(|etcd| !etcd.has_traces() && etcd.leftovers.is_empty())
+            && etcd.is_some_and(|etcd| !etcd.has_traces() && etcd.marks.leftovers.is_empty())
     };
     let is_known = |host: &WantedHost| {
         // A host whose address has changed still has its member's URL in its own configuration.

@@ -41,7 +41,7 @@ pub(super) fn judge(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
     }
     reasons
         .extend(node.etcd().into_iter().flat_map(|etcd| &etcd.unsafe_settings).map(unsafe_setting));
-    reasons.extend(node.etcd().and_then(|etcd| etcd.slow_disk.clone()));
+    reasons.extend(node.etcd().and_then(|etcd| etcd.log.slow_disk.clone()));
     (verdict, reasons)
 }
 
@@ -148,7 +148,7 @@ fn silent(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Judgement {
         let text = format!("runs a member of another cluster, {:x}", own.cluster_id);
         return because(MemberVerdict::ForeignCluster, text);
     }
-    let stored: Vec<u64> = etcd.stored_members.iter().flatten().map(|member| member.id).collect();
+    let stored: Vec<u64> = etcd.stored.members.iter().flatten().map(|member| member.id).collect();
     let mut members = view.authority().into_iter().flat_map(|cluster| &cluster.members);
     if view.quorum.present
         && etcd.running_for.is_none()
@@ -247,7 +247,7 @@ fn stopped(
         // An interrupted run may have moved the only copy aside, so the data is not lost. If the others have quorum,
         // that copy is irrelevant, because the member cannot rejoin with it.
         DataContent::Missing | DataContent::Empty => {
-            return match etcd.leftovers.last() {
+            return match etcd.marks.leftovers.last() {
                 Some(left) if !view.quorum.present => because(
                     MemberVerdict::EtcdDown,
                     format!(

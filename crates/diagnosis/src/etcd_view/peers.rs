@@ -57,7 +57,7 @@ fn answers<'s>(
     at: usize,
 ) -> impl Iterator<Item = (usize, &'s PeerAnswer)> {
     let asked = nodes[at].etcd().filter(|_| runs(&nodes[at]));
-    asked.into_iter().flat_map(|etcd| &etcd.peer_answers).filter_map(move |(url, answer)| {
+    asked.into_iter().flat_map(|etcd| &etcd.peers.answers).filter_map(move |(url, answer)| {
         let is = |node: &EtcdNode<'_>| {
             let urls = node.member.iter().flat_map(|member| &member.peer_urls);
             runs(node) && urls.into_iter().any(|one| same_url(one, url))
@@ -75,7 +75,7 @@ pub(crate) fn unreachable_peers(nodes: &[EtcdNode<'_>], node: &EtcdNode<'_>) -> 
         .flat_map(|at| answers(nodes, at))
         .filter(|(_, answer)| answer.is_unreachable());
     let listens = |it: &&EtcdNode<'_>| {
-        it.etcd().is_some_and(|it| it.own_view.is_ok() || it.peer_list.is_some())
+        it.etcd().is_some_and(|it| it.own_view.is_ok() || it.peers.list.is_some())
     };
     let peers = failed.map(|(other, _)| &nodes[other]).filter(listens);
     peers.filter_map(|it| it.member.as_ref()?.peer_urls.first().cloned()).collect()
@@ -173,6 +173,7 @@ mod tests {
     use crate::etcd_diagnosis::diagnosis;
     use crate::etcd_view::EtcdView;
     use crate::verdict::{Diagnosis, Verdict};
+    use rrecover_state::status::PeerFacts;
     use rrecover_state::status::{ClusterStatus, EtcdHost, HostStatus, Member, MemberView, Reach};
     use rrecover_state::wanted::WantedCluster;
 
@@ -200,7 +201,10 @@ mod tests {
             let others = (1..=count).filter(|other| *other != id);
             let etcd = EtcdHost {
                 own_view: Ok(view),
-                peer_answers: others.map(|other| (url(other), answer(id, other))).collect(),
+                peers: PeerFacts {
+                    answers: others.map(|other| (url(other), answer(id, other))).collect(),
+                    ..PeerFacts::default()
+                },
                 ..EtcdHost::default()
             };
             let reach = Reach::Reached;

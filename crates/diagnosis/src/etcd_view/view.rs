@@ -92,7 +92,7 @@ impl<'a> EtcdView<'a> {
         } else {
             node.view.is_none() && (self.quorum.voters == 1 || !node.is_run(Deployment::Embedded))
         };
-        etcd.crash.as_deref().filter(|_| counts)
+        etcd.log.crash.as_deref().filter(|_| counts)
     }
 
     /// Returns the errors in a host's etcd log. Without quorum, ignores cluster ID mismatches and removals if the
@@ -104,7 +104,7 @@ impl<'a> EtcdView<'a> {
                 && !self.quorum.present
                 && Replica { host, etcd }.belongs(self.status)
         };
-        etcd.log_signs.iter().copied().filter(|sign| !is_outdated(sign)).collect()
+        etcd.log.signs.iter().copied().filter(|sign| !is_outdated(sign)).collect()
     }
 
     /// Returns the cluster ID in hexadecimal.
@@ -164,7 +164,8 @@ impl<'a> EtcdView<'a> {
     ///
     /// With Kubernetes, its API servers write at once, and the missing objects are the evidence instead.
     pub fn is_emptied(&self) -> bool {
-        let served = |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.served_other_data);
+        let served =
+            |node: &EtcdNode<'_>| node.etcd().is_some_and(|etcd| etcd.log.served_other_data);
         self.wanted.nodes.is_empty() && self.revision() == Some(1) && self.members().all(served)
     }
 

@@ -109,7 +109,7 @@ impl<'a> KubeView<'a> {
             own.chain(node.address.clone()).any(|it| is_it(&it))
         };
         let owners: Vec<&str> = self.wanted.nodes.iter().filter(owns).map(|it| &*it.host).collect();
-        let held = self.probed().find(|(_, it)| it.facts.addresses.iter().any(is_it));
+        let held = self.probed().find(|(_, it)| it.facts.system.addresses.iter().any(is_it));
         if !holders.is_empty() {
             Route::Virtual(holders.iter().map(|(node, _)| node.host.as_str()).collect())
         } else if !owners.is_empty() {

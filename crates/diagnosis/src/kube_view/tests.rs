@@ -57,7 +57,7 @@ fn an_api_server_that_crashes_is_named_with_its_last_words() {
         kube.api = Some(Err("connection refused".to_owned()));
         kube.processes.clear();
         let exit = Exit { status: None, error: Some("unknown flag: --nonsense".to_owned()) };
-        kube.facts.exits.insert("kube-apiserver".to_owned(), exit);
+        kube.facts.pods.exits.insert("kube-apiserver".to_owned(), exit);
     });
     expect(&cluster, KubeVerdict::Degraded, "c2", NodeVerdict::ApiServerCrash, "crashes");
     let finding = &cluster.judged().findings[1];

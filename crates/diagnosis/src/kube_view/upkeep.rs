@@ -14,8 +14,8 @@ const MOST_SKEW: i64 = 60;
 
 /// Describes the settings of a control plane that are only in its manifests.
 fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
-    let added = Some(&kube.facts.added_by_hand)
-        .filter(|all| kube.facts.has_kubeadm_config && !all.is_empty())?;
+    let added = Some(&kube.facts.kubeadm.added_by_hand)
+        .filter(|all| kube.facts.kubeadm.has_kubeadm_config && !all.is_empty())?;
     Some(format!(
         "the next `kubeadm upgrade` will drop {}, unless it is given patches for that",
         listed(added, "and")
@@ -24,7 +24,7 @@ fn dropped_by_upgrade(kube: &KubeHost) -> Option<String> {
 
 /// Returns the connections that fail with a kubeconfig in a home directory, which may have few permissions on purpose.
 fn of_operator(kube: &KubeHost) -> impl Iterator<Item = &BrokenEdge> {
-    let all = kube.facts.broken_edges.iter();
+    let all = kube.facts.edges.broken_edges.iter();
     all.filter(|it| {
         it.client == OPERATOR
             && it.file != kube.layout.admin_conf()

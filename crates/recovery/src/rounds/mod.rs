@@ -384,7 +384,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
     async fn was_taken_back(&mut self) -> Result<bool, Failure> {
         self.status = self.environment.observe(&self.wanted).await?;
         let mut hosts = self.status.hosts.values().filter_map(|host| host.etcd.as_ref());
-        let undone = hosts.any(|etcd| etcd.undone_by.as_ref() == Some(&self.wanted.run_id));
+        let undone = hosts.any(|etcd| etcd.marks.undone_by.as_ref() == Some(&self.wanted.run_id));
         if undone {
             self.environment.forget_failure();
             self.environment
@@ -398,8 +398,9 @@ impl<'e, E: Environment> Rounds<'e, E> {
         let Some(planned) = &decision.etcd.salvage else { return Ok(false) };
         self.status = self.environment.observe(&self.wanted).await?;
         let etcd = self.status.hosts.get(&planned.host).and_then(|host| host.etcd.as_ref());
-        let now = etcd
-            .and_then(|it| it.salvage.as_ref().filter(|it| !it.damage.is_empty())?.found.as_ref());
+        let now = etcd.and_then(|it| {
+            it.stored.salvage.as_ref().filter(|it| !it.damage.is_empty())?.found.as_ref()
+        });
         let is_newer = now.is_some_and(|it| it.fingerprint != planned.salvaged.fingerprint);
         if is_newer {
             self.environment.forget_failure();
@@ -427,7 +428,7 @@ pub(super) fn succeed_unfinished(
 ) -> Option<String> {
     let hosts = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     let unfinished = status.unfinished_run();
-    wanted.progress.resumes |= unfinished.is_some() || hosts.clone().any(|etcd| etcd.locked);
+    wanted.progress.resumes |= unfinished.is_some() || hosts.clone().any(|etcd| etcd.marks.locked);
     wanted.progress.interrupted_run =
         unfinished.filter(|mark| mark.state != RunState::Failed).map(|mark| mark.run.clone());
     let swapping = hosts.filter_map(EtcdHost::cut_off_run).map(str::to_owned);

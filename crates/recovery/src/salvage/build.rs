@@ -166,8 +166,9 @@ impl Work<'_> {
             ));
         }
         let mut copies = self.session.snapshots(status);
-        copies
-            .extend(status.hosts.values().flat_map(|it| &it.etcd).flat_map(|it| it.copies.clone()));
+        copies.extend(
+            status.hosts.values().flat_map(|it| &it.etcd).flat_map(|it| it.marks.copies.clone()),
+        );
         copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
         let copies = copies.into_iter().take(MOST_COPIES).map(|copy| {
             let inside = if copy.kind == "directory" { "/member/snap/db" } else { "" };

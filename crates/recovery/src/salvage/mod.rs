@@ -80,8 +80,8 @@ impl Session {
                 .iter()
                 .filter(|it| matches!(it.fix, RepairAction::Database { .. }));
             let done = (
-                &etcd.restored,
-                etcd.salvage_marks.is_pending,
+                &etcd.marks.restored,
+                etcd.marks.salvage_marks.is_pending,
                 wanted.progress.started.len(),
                 replaced.count(),
             );
@@ -117,10 +117,11 @@ pub(crate) fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_dama
     if salvage.damage.is_empty() {
         let of_etcd = match &etcd.data.content {
             DataContent::Damaged { reason } => Some(reason.clone()),
-            _ if etcd.database_damaged => {
+            _ if etcd.stored.database_damaged => {
                 Some("etcd fails on the pages of its database".to_owned())
             }
             _ => etcd
+                .log
                 .crash
                 .as_ref()
                 .filter(|it| blames_data(it))
@@ -128,8 +129,8 @@ pub(crate) fn note(host: &mut HostStatus, mut salvage: Salvage, is_database_dama
         };
         salvage.damage.extend(of_server.or(of_etcd));
     }
-    etcd.database_damaged |= is_database_damaged;
-    etcd.salvage = Some(Box::new(salvage));
+    etcd.stored.database_damaged |= is_database_damaged;
+    etcd.stored.salvage = Some(Box::new(salvage));
 }
 
 /// Returns the files to examine. Intact members that do not answer are among them, because their logs may have more.
@@ -148,7 +149,7 @@ pub(crate) fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
     // Members that are unreachable, or outside the inventory, count towards the size of a quorum too.
     let listed = |it: &EtcdHost| match &it.own_view {
         Ok(view) => view.members.iter().flatten().filter(|it| !it.learner).count(),
-        Err(_) => it.stored_members.iter().flatten().filter(|it| !it.learner).count(),
+        Err(_) => it.stored.members.iter().flatten().filter(|it| !it.learner).count(),
     };
     let voters = all().map(|(_, it)| listed(it)).fold(all().count(), usize::max);
     let suffice = all().any(|(_, it)| is_suspect(it) && alike(it) >= needed(voters));
@@ -173,18 +174,18 @@ fn is_suspect(etcd: &EtcdHost) -> bool {
         && etcd.running_for.is_some_and(|seconds| seconds >= OPENS_WITHIN);
     etcd.own_view.is_err()
         && (hangs
-            || etcd.database_damaged
-            || etcd.salvage_marks.is_pending
-            || etcd.log_signs.contains(&LogSign::DiskBroken)
-            || etcd.crash.iter().any(panics)
+            || etcd.stored.database_damaged
+            || etcd.marks.salvage_marks.is_pending
+            || etcd.log.signs.contains(&LogSign::DiskBroken)
+            || etcd.log.crash.iter().any(panics)
             || matches!(etcd.data.content, DataContent::Damaged { .. }))
 }
 
 /// Returns the directory with a member's files. An interrupted salvage may have moved them aside.
 fn directory(etcd: &EtcdHost) -> Option<&str> {
-    match etcd.cut_off_run().filter(|_| etcd.salvage_marks.is_pending) {
+    match etcd.cut_off_run().filter(|_| etcd.marks.salvage_marks.is_pending) {
         Some(run) => {
-            let mut all = etcd.leftovers.iter();
+            let mut all = etcd.marks.leftovers.iter();
             all.find(|it| it.kind == LeftoverKind::Aside && it.run == run).map(|it| &*it.path)
         }
         None if matches!(etcd.data.content, DataContent::Missing | DataContent::Empty) => None,

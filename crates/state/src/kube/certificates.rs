@@ -182,8 +182,12 @@ impl KubeHost {
             (newest(files)? > started + ROUNDED).then_some(process)
         });
         // A renewal restarts only control planes, and only there do kubeconfigs contain certificates.
-        let pods =
-            self.facts.stale_pods.iter().filter(|_| self.manifests.contains_key("kube-apiserver"));
+        let pods = self
+            .facts
+            .pods
+            .stale_pods
+            .iter()
+            .filter(|_| self.manifests.contains_key("kube-apiserver"));
         known.chain(pods.map(String::as_str))
     }
 }

@@ -96,7 +96,7 @@ impl KubeHost {
     /// then what a former member has left.
     pub fn uses_remote_etcd(&self) -> bool {
         let is_own = |url: &String| {
-            is_local(url) || self.facts.addresses.iter().any(|it| it == host_of(url))
+            is_local(url) || self.facts.system.addresses.iter().any(|it| it == host_of(url))
         };
         let servers = self.manifests.get("kube-apiserver").map_or(&[][..], |it| &it.etcd_servers);
         !servers.is_empty() && !servers.iter().any(is_own) && !self.manifests.contains_key("etcd")

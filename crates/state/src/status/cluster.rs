@@ -159,7 +159,8 @@ impl HostStatus {
 impl ClusterStatus {
     /// Returns the newest run recorded on any host; `None` if that run finished. A host that was off has an old record.
     pub fn unfinished_run(&self) -> Option<&RunMark> {
-        let marks = self.hosts.values().filter_map(|host| host.etcd.as_ref()?.last_run.as_ref());
+        let marks =
+            self.hosts.values().filter_map(|host| host.etcd.as_ref()?.marks.last_run.as_ref());
         let order = |mark: &&RunMark| {
             (mark.since.parse::<Timestamp>().ok(), mark.state == RunState::Finished)
         };
@@ -194,7 +195,7 @@ impl ClusterStatus {
     /// Returns all known copies of etcd's data, newest first.
     pub fn all_copies(&self) -> Vec<&DataCopy> {
         let on_hosts =
-            self.hosts.values().flat_map(|host| &host.etcd).flat_map(|etcd| &etcd.copies);
+            self.hosts.values().flat_map(|host| &host.etcd).flat_map(|etcd| &etcd.marks.copies);
         let mut copies: Vec<&DataCopy> = on_hosts.chain(&self.copies).collect();
         copies.sort_by_key(|copy| std::cmp::Reverse(copy.at));
         copies
@@ -204,9 +205,9 @@ impl ClusterStatus {
 impl ClusterStatus {
     /// Returns the host with a report that the operator has yet to confirm, and the report's summary.
     pub fn unconfirmed_salvage(&self) -> Option<(&str, &str)> {
-        let summary = |etcd: &'_ EtcdHost| etcd.salvage_marks.unconfirmed.is_some();
+        let summary = |etcd: &'_ EtcdHost| etcd.marks.salvage_marks.unconfirmed.is_some();
         let (name, host) =
             self.hosts.iter().find(|(_, host)| host.etcd.as_ref().is_some_and(summary))?;
-        Some((name, host.etcd.as_ref()?.salvage_marks.unconfirmed.as_deref()?))
+        Some((name, host.etcd.as_ref()?.marks.salvage_marks.unconfirmed.as_deref()?))
     }
 }

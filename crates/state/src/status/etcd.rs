@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 
 /// The probed etcd state of one host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts of a host")]
 pub struct EtcdHost {
     /// How etcd is deployed; `None` if the host has no trace of etcd.
     #[serde(default)]
@@ -36,24 +35,6 @@ pub struct EtcdHost {
     /// How long the etcd process has been running, in seconds; `None` if it is not running.
     #[serde(default)]
     pub running_for: Option<u64>,
-    /// The error with which etcd exited, if it should run but does not.
-    #[serde(default)]
-    pub crash: Option<String>,
-    /// Whether etcd or its tools fail on the pages of the database file. Such data cannot be started or restored.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub database_damaged: bool,
-    /// What a copy of the datastore's files has shown; `None` unless they may be damaged, and no quorum has the data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub salvage: Option<Box<Salvage>>,
-    /// What an earlier salvage has left to do.
-    #[serde(default, skip_serializing_if = "SalvageMarks::is_empty")]
-    pub salvage_marks: SalvageMarks,
-    /// Whether etcd served clients on this host before its present data directory was created.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub served_other_data: bool,
-    /// The evidence in etcd's log that its disk is slow.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub slow_disk: Option<String>,
     /// The facts that explain why etcd's systemd unit does not start or serve; empty for other deployments.
     #[serde(default, skip_serializing_if = "NodeFacts::is_empty")]
     pub facts: Box<NodeFacts>,
@@ -67,69 +48,118 @@ pub struct EtcdHost {
     pub has_ca_key: bool,
     /// The status that the host's own member reports, or the reason why it does not answer.
     pub own_view: Result<MemberView, String>,
-    /// The statuses of the other members, queried from this host, by client URL.
-    pub peer_views: IndexMap<String, Result<MemberView, String>>,
-    /// The result of a new connection from this host's member to each other member, by peer URL.
-    #[serde(default)]
-    pub peer_answers: IndexMap<String, PeerAnswer>,
-    /// Whether the member's peer key is that of its peer certificate; `false` if either cannot be read.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub peer_key_matches: bool,
-    /// The member list served on the peer port, if the host's member runs but does not answer clients.
-    #[serde(default)]
-    pub peer_list: Option<PeerList>,
-    /// The problems found in etcd's log.
-    pub log_signs: Vec<LogSign>,
-    /// Directories that earlier runs left next to or inside the data directory, newest last.
-    pub leftovers: Vec<Leftover>,
-    /// The record of the newest restore on this host.
-    #[serde(default)]
-    pub restored: Option<RestoreRecord>,
-    /// The ID of the newest run that rolled back its restore on this host, because the restored cluster had no quorum.
-    #[serde(default)]
-    pub undone_by: Option<String>,
-    /// Whether a run holds the lock on this host.
-    #[serde(default)]
-    pub locked: bool,
-    /// The ID of the run that made this host a member, from a marker file. The marker identifies a recovered member
-    /// that is still declared broken. Reinstalling the host removes the marker.
-    #[serde(default)]
-    pub recovered_by: Option<String>,
-    /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
-    #[serde(default)]
-    pub told_operator: bool,
-    /// Whether a run's reset or join of a k3s, RKE2 or k0s server is in progress.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_starting_server: bool,
-    /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
-    #[serde(default)]
-    pub moved: IndexMap<String, String>,
-    /// The member list in the database. etcd 3.6 and later use this list; earlier versions use a separate list in the
-    /// WAL. `None` if the list is unreadable, or if the member answers and the stored list is not needed.
-    #[serde(default)]
-    pub stored_members: Option<Vec<StoredMember>>,
     /// The member's own certificates and trusted CAs, without keys. Only the first certificate of each file is
     /// included.
     #[serde(default)]
     pub certificates: Vec<Certificate>,
-    /// The database's revision and raft position; `None` if the member answers or the database is unreadable.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub progress: Option<Progress>,
-    /// Old data directories and snapshots that runs left on this host; listed only if the data directory has no data.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub copies: Vec<DataCopy>,
     /// Settings that would split the cluster or bootstrap an empty one when etcd starts on this host.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsafe_settings: Vec<UnsafeSetting>,
-    /// The last run that changed this host.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub last_run: Option<RunMark>,
-    /// The time of the last write to the database; only read if the host's member has no quorum.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub data_time: Option<DataTime>,
     /// etcd's unit, paths and configuration files on this host.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layout: Option<Box<Layout>>,
+    /// What etcd's log shows.
+    #[serde(flatten)]
+    pub log: LogFacts,
+    /// What etcd's files show.
+    #[serde(flatten)]
+    pub stored: StoredFacts,
+    /// The facts about the other members, as seen from the host.
+    #[serde(flatten)]
+    pub peers: PeerFacts,
+    /// What earlier runs have left on the host.
+    #[serde(flatten)]
+    pub marks: RunMarks,
+}
+
+/// What etcd's log shows.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LogFacts {
+    /// The error with which etcd exited, if it should run but does not.
+    pub crash: Option<String>,
+    /// Whether etcd served clients on this host before its present data directory was created.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub served_other_data: bool,
+    /// The evidence in etcd's log that its disk is slow.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_disk: Option<String>,
+    /// The problems found in etcd's log.
+    #[serde(rename = "log_signs")]
+    pub signs: Vec<LogSign>,
+}
+
+/// What etcd's files show.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct StoredFacts {
+    /// Whether etcd or its tools fail on the pages of the database file. Such data cannot be started or restored.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub database_damaged: bool,
+    /// What a copy of the datastore's files has shown; `None` unless they may be damaged, and no quorum has the data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub salvage: Option<Box<Salvage>>,
+    /// The member list in the database. etcd 3.6 and later use this list; earlier versions use a separate list in the
+    /// WAL. `None` if the list is unreadable, or if the member answers and the stored list is not needed.
+    #[serde(rename = "stored_members")]
+    pub members: Option<Vec<StoredMember>>,
+    /// The database's revision and raft position; `None` if the member answers or the database is unreadable.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub progress: Option<Progress>,
+    /// The time of the last write to the database; only read if the host's member has no quorum.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_time: Option<DataTime>,
+}
+
+/// The facts about the other members, as seen from the host.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct PeerFacts {
+    /// The statuses of the other members, queried from this host, by client URL.
+    #[serde(rename = "peer_views")]
+    pub views: IndexMap<String, Result<MemberView, String>>,
+    /// The result of a new connection from this host's member to each other member, by peer URL.
+    #[serde(rename = "peer_answers")]
+    pub answers: IndexMap<String, PeerAnswer>,
+    /// Whether the member's peer key is that of its peer certificate; `false` if either cannot be read.
+    #[serde(rename = "peer_key_matches", skip_serializing_if = "std::ops::Not::not")]
+    pub key_matches: bool,
+    /// The member list served on the peer port, if the host's member runs but does not answer clients.
+    #[serde(rename = "peer_list")]
+    pub list: Option<PeerList>,
+}
+
+/// What earlier runs have left on the host.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunMarks {
+    /// Directories that earlier runs left next to or inside the data directory, newest last.
+    pub leftovers: Vec<Leftover>,
+    /// The record of the newest restore on this host.
+    pub restored: Option<RestoreRecord>,
+    /// The ID of the newest run that rolled back its restore on this host, because the restored cluster had no quorum.
+    pub undone_by: Option<String>,
+    /// Whether a run holds the lock on this host.
+    pub locked: bool,
+    /// The ID of the run that made this host a member, from a marker file. The marker identifies a recovered member
+    /// that is still declared broken. Reinstalling the host removes the marker.
+    pub recovered_by: Option<String>,
+    /// Whether a killed run left a temporary override for OpenShift's etcd Operator on this host.
+    pub told_operator: bool,
+    /// Whether a run's reset or join of a k3s, RKE2 or k0s server is in progress.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_starting_server: bool,
+    /// Maps old addresses to new ones, as recorded on this host by the run that changed them.
+    pub moved: IndexMap<String, String>,
+    /// The last run that changed this host.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_run: Option<RunMark>,
+    /// What an earlier salvage has left to do.
+    #[serde(skip_serializing_if = "SalvageMarks::is_empty")]
+    pub salvage_marks: SalvageMarks,
+    /// Old data directories and snapshots that runs left on this host; listed only if the data directory has no data.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<DataCopy>,
 }
 
 /// A host without any trace of etcd.
@@ -142,39 +172,19 @@ impl Default for EtcdHost {
             unit: Unit::default(),
             enabled: false,
             running_for: None,
-            crash: None,
-            database_damaged: false,
-            salvage: None,
-            salvage_marks: SalvageMarks::default(),
-            served_other_data: false,
-            slow_disk: None,
             facts: Box::default(),
             config: None,
             data: DataDir::default(),
             tools: Tools::default(),
             has_ca_key: false,
             own_view: Err("not asked".to_owned()),
-            peer_views: IndexMap::new(),
-            peer_answers: IndexMap::new(),
-            peer_key_matches: false,
-            peer_list: None,
-            log_signs: Vec::new(),
-            leftovers: Vec::new(),
-            restored: None,
-            undone_by: None,
-            locked: false,
-            recovered_by: None,
-            told_operator: false,
-            is_starting_server: false,
-            moved: IndexMap::new(),
-            stored_members: None,
             certificates: Vec::new(),
-            progress: None,
-            copies: Vec::new(),
             unsafe_settings: Vec::new(),
-            last_run: None,
-            data_time: None,
             layout: None,
+            log: LogFacts::default(),
+            stored: StoredFacts::default(),
+            peers: PeerFacts::default(),
+            marks: RunMarks::default(),
         }
     }
 }
@@ -186,7 +196,7 @@ impl EtcdHost {
         if matches!(self.data.content, DataContent::Present { .. }) {
             return None;
         }
-        let of = |kind| self.leftovers.iter().filter(move |left| left.kind == kind);
+        let of = |kind| self.marks.leftovers.iter().filter(move |left| left.kind == kind);
         of(LeftoverKind::Restored)
             .map(|left| left.run.as_str())
             .filter(|run| of(LeftoverKind::Aside).any(|left| left.run == *run))
@@ -279,12 +289,12 @@ impl EtcdHost {
 
     /// Whether an earlier run left a directory of this kind on the host.
     pub fn has_left(&self, kind: LeftoverKind) -> bool {
-        self.leftovers.iter().any(|leftover| leftover.kind == kind)
+        self.marks.leftovers.iter().any(|leftover| leftover.kind == kind)
     }
 
     /// Whether the newest restore on this host used `snapshot`.
     pub fn restored_from(&self, snapshot: &SnapshotFile) -> bool {
-        let made_from = self.restored.as_ref().and_then(|record| record.snapshot.as_ref());
+        let made_from = self.marks.restored.as_ref().and_then(|record| record.snapshot.as_ref());
         made_from == Some(&snapshot.sha256)
     }
 
@@ -299,21 +309,21 @@ impl EtcdHost {
 impl EtcdHost {
     /// Returns the result of the examination, if it has found damage.
     pub fn damaged(&self) -> Option<&Salvage> {
-        self.salvage.as_deref().filter(|it| !it.damage.is_empty())
+        self.stored.salvage.as_deref().filter(|it| !it.damage.is_empty())
     }
 
     /// Returns the members at the end of the write-ahead log, if it was read and shows them.
     pub fn logged_members(&self) -> Option<&[Member]> {
-        self.salvage.as_ref()?.members.as_deref()
+        self.stored.salvage.as_ref()?.members.as_deref()
     }
 
     /// Returns the Raft term and index of the last entry of the write-ahead log, if it was read.
     pub fn last_entry(&self) -> Option<(u64, u64)> {
-        Some(self.salvage.as_ref()?.found.as_ref()?.last_entry)
+        Some(self.stored.salvage.as_ref()?.found.as_ref()?.last_entry)
     }
 
     /// Returns the database that has every write of this host's files.
     pub(crate) fn exact(&self) -> Option<&Salvaged> {
-        self.salvage.as_ref()?.found.as_ref().filter(|it| it.holes.is_none())
+        self.stored.salvage.as_ref()?.found.as_ref().filter(|it| it.holes.is_none())
     }
 }

@@ -17,7 +17,7 @@ pub use cluster::{ClusterStatus, HostStatus, Reach, SeenBackup};
 pub use data::{
     DataContent, DataDir, Leftover, LeftoverKind, RestoreRecord, WORKING_DIRECTORIES, beside_data,
 };
-pub use etcd::{EtcdHost, LogSign, Tools};
+pub use etcd::{EtcdHost, LogFacts, LogSign, PeerFacts, RunMarks, StoredFacts, Tools};
 pub use history::{DataCopy, RunMark, RunState, StoredMoment, UnsafeSetting};
 pub use member::{Alarm, Directory, MemberView, PeerAnswer, PeerList};
 pub use rrecover_base::etcd_data::{DataTime, EtcdConfig, Member, Progress, StoredMember};

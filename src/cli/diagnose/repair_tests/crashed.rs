@@ -38,7 +38,7 @@ fn assert_says(scene: &Scene, parts: &[&str]) {
 fn unstarted(error: &str) -> Scene {
     let mut scene = Scene::of("kubelet with a missing resolv.conf");
     let line = |pod| format!("Error syncing pod, skipping: kube-system/{pod}-node1: {error}");
-    scene.facts().kubelet_errors = PODS.map(line).into();
+    scene.facts().pods.kubelet_errors = PODS.map(line).into();
     scene
 }
 
@@ -46,7 +46,10 @@ fn with_checkpoint(name: &str, is_torn: bool, error: &str) -> Scene {
     let mut scene = Scene::of("kubelet with an unknown flag");
     let facts = scene.facts();
     facts.kubelet.exit = Some(Exit { status: None, error: Some(error.into()) });
-    facts.state_files.insert(format!("/k/{name}"), StateFile { kind: Kind::Checkpoint, is_torn });
+    facts
+        .inputs
+        .state_files
+        .insert(format!("/k/{name}"), StateFile { kind: Kind::Checkpoint, is_torn });
     scene
 }
 
@@ -66,7 +69,7 @@ fn a_checkpoint_that_is_torn_or_rejected_is_moved_aside() {
 fn a_checkpoint_needs_its_name_if_containers_may_hold_resources_or_the_policy_is_new() {
     let mut held = with_checkpoint("dra_manager_state", true, "");
     assert_eq!(held.confirming(&[]).len(), 1);
-    held.facts().has_containers = true;
+    held.facts().cri.has_containers = true;
     assert_eq!(held.confirming(&[]), NOTHING);
     assert_eq!(held.confirming(&["/k/dra_manager_state"]).len(), 1);
     let error = "configured policy \"static\" differs: delete \"/k/cpu_manager_state\"";
@@ -77,7 +80,11 @@ fn a_checkpoint_needs_its_name_if_containers_may_hold_resources_or_the_policy_is
 fn a_torn_certificate_of_the_kubelet_is_moved_aside_with_its_key() {
     let mut scene = with_checkpoint("cpu_manager_state", false, "no PEM data");
     for (path, is_torn) in [("/k/kubelet.crt", true), ("/k/kubelet.key", false)] {
-        scene.facts().state_files.insert(path.into(), StateFile { kind: Kind::Cache, is_torn });
+        scene
+            .facts()
+            .inputs
+            .state_files
+            .insert(path.into(), StateFile { kind: Kind::Cache, is_torn });
     }
     assert_eq!(scene.confirming(&[]), ["move /k/kubelet.crt aside", "move /k/kubelet.key aside"]);
 }
@@ -87,7 +94,10 @@ fn a_credential_of_a_server_is_moved_aside_only_if_its_datastore_can_supply_it()
     let is_moved = |has_token, is_torn, error: &str| {
         let (wanted, mut status) = recorded_on("sqlite-1", "nothing");
         let facts = &mut status.hosts[0].kube.as_mut().unwrap().as_mut().unwrap().facts;
-        facts.state_files.insert("/s/passwd".into(), StateFile { kind: Kind::Stored, is_torn });
+        facts
+            .inputs
+            .state_files
+            .insert("/s/passwd".into(), StateFile { kind: Kind::Stored, is_torn });
         let server = facts.server.as_mut().unwrap();
         (server.state, server.service.restarts, server.has_token) =
             (Unit::Activating, 3, has_token);
@@ -113,7 +123,7 @@ fn the_database_of_containerd_needs_its_name() {
     scene.host("node1").runtime = Some(("containerd".into(), Unit::Activating));
     let [path, root, state, error] = ["/c/meta.db", "/c", "/run/c", "panic"].map(String::from);
     let database = RuntimeDatabase { path, root, state, error, others: Vec::new() };
-    scene.facts().runtime_database = Some(database.clone());
+    scene.facts().cri.runtime_database = Some(database.clone());
     assert_says(&scene, &["cannot read /c/meta.db", "-e rr_repair=/c/meta.db"]);
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert!(scene.confirming(&["/c/meta.db"])[0].contains("databases and images aside"));
@@ -122,8 +132,8 @@ fn the_database_of_containerd_needs_its_name() {
         "the run needs the backup's images afterwards"
     );
 
-    scene.facts().has_containers = true;
-    scene.facts().runtime_database =
+    scene.facts().cri.has_containers = true;
+    scene.facts().cri.runtime_database =
         Some(RuntimeDatabase { others: vec!["moby".into()], ..database });
     let names = ["/c/meta.db", "containers/node1", "moby/node1"];
     assert_says(&scene, &[&names.join(",")]);
@@ -134,7 +144,7 @@ fn the_database_of_containerd_needs_its_name() {
 #[test]
 fn missing_images_are_one_cause_and_come_from_a_peer() {
     let mut scene = unstarted("CreatePodSandboxError: failed to pull image");
-    scene.facts().lacks_sandbox_image = Some("pause:3".into());
+    scene.facts().cri.lacks_sandbox_image = Some("pause:3".into());
     assert_says(&scene, &["images are missing on node1", "pause:3"]);
     assert_eq!(scene.confirming(&[]), ["copy the missing images from node2"]);
 }
@@ -143,7 +153,7 @@ fn missing_images_are_one_cause_and_come_from_a_peer() {
 fn without_a_source_of_its_images_etcd_is_not_started() {
     let mut scene = unstarted("ErrImagePull");
     let facts = scene.facts();
-    facts.lacks_images = facts.manifests.iter().map(|it| it.image.clone()).collect();
+    facts.cri.lacks_images = facts.pods.manifests.iter().map(|it| it.image.clone()).collect();
     assert_says(&scene, &["kube-scheduler:", "next: let node1 reach the registry"]);
     assert_eq!(decide(&scene.wanted, &scene.status).unwrap_err().rule, "I-03");
     let mut scene = scene.with_backup();
@@ -167,8 +177,8 @@ fn runc_comes_from_a_peer_and_needs_its_name_without_a_known_version() {
     scene.facts().runtime.helpers = vec!["runc".into()];
     let peer = &mut scene.host("node2").facts;
     peer.runtime.helpers = vec![path.into()];
-    peer.changed.insert(path.into(), 1);
-    peer.versions.insert("runc".into(), "1.1.5".into());
+    peer.inputs.changed.insert(path.into(), 1);
+    peer.system.versions.insert("runc".into(), "1.1.5".into());
     assert_says(&scene, &["runc is missing", "-e rr_repair=/usr/sbin/runc"]);
     let with = |version: &str| {
         let mut scene = scene.clone().with_backup();
@@ -190,7 +200,7 @@ fn a_binary_that_the_probe_does_not_find_is_no_fault_without_further_evidence() 
 fn killed(status: &str) -> Scene {
     let limit = "resources: {limits: {memory: 80Mi}}\n    command:\n";
     let mut scene = failing(&healthy(API).replace("command:\n", limit), "");
-    scene.facts().exits.insert(API.into(), Exit { status: Some(status.into()), error: None });
+    scene.facts().pods.exits.insert(API.into(), Exit { status: Some(status.into()), error: None });
     scene
 }
 
@@ -207,8 +217,8 @@ fn a_memory_limit_is_named_and_removed_only_if_it_has_never_worked() {
 #[test]
 fn a_host_without_memory_is_one_cause_and_no_limit_is_blamed() {
     let mut scene = killed(HOST_OUT_OF_MEMORY);
-    let exit = scene.facts().exits[API].clone();
-    scene.facts().exits.insert("kube-scheduler".into(), exit);
+    let exit = scene.facts().pods.exits[API].clone();
+    scene.facts().pods.exits.insert("kube-scheduler".into(), exit);
     scene.host("node1").processes.shift_remove("kube-scheduler");
     assert_says(&scene, &["node1 is out of memory", "kube-apiserver and kube-scheduler"]);
     assert_eq!(scene.with_mirror(&healthy(API)).confirming(&[]), NOTHING);
@@ -226,20 +236,20 @@ fn a_failing_probe_is_named_also_while_its_process_works() {
         [(API.to_owned(), Stops { count, has_last: true, failure, logged: None })].into()
     };
     let mut down = killed("signal KILL");
-    down.facts().stops = stops(3, None);
+    down.facts().pods.stops = stops(3, None);
     assert_says(&down, &["stopped 3 times in a row", "correct the probes"]);
     let mut working = Scene::of("nothing");
-    working.facts().now += 100;
-    working.facts().stops = stops(1, None);
+    working.facts().system.now += 100;
+    working.facts().pods.stops = stops(1, None);
     assert_eq!(concluded(&working).causes, []);
-    working.facts().stops = stops(1, Some("https://a/livez returns 401"));
+    working.facts().pods.stops = stops(1, Some("https://a/livez returns 401"));
     assert_says(&working, &["killed again and again", "returns 401"]);
 }
 
 /// The API is down, and the certificates with this end of their path become valid tomorrow.
 fn issued_tomorrow(end: &str) -> Scene {
     let mut scene = failing(&healthy(API), "x509: certificate has expired or is not yet valid");
-    let now = scene.facts().now;
+    let now = scene.facts().system.now;
     for one in scene.host("node1").certificates.iter_mut().filter(|it| it.path.ends_with(end)) {
         one.not_before = now + DAY;
     }
@@ -298,7 +308,7 @@ fn a_clock_is_compared_with_the_other_hosts_and_with_this_machine() {
 #[test]
 fn a_certificate_that_has_expired_only_by_this_machines_clock_is_no_cause() {
     let mut scene = Scene::of("nothing");
-    let later = scene.facts().now + 400 * DAY;
+    let later = scene.facts().system.now + 400 * DAY;
     scene.status.observed_at = jiff::Timestamp::from_second(later).unwrap().to_string();
     for host in scene.status.hosts.values_mut() {
         host.clock_offset_ms = Some(-400 * DAY * 1000);
@@ -318,7 +328,7 @@ fn an_edit_of_etcds_manifest_is_not_reverted_for_damaged_data() {
             .with_backup()
             .exiting("etcd", error);
         let etcd = scene.status.hosts["node1"].etcd.as_mut().unwrap();
-        (etcd.crash, etcd.log_signs) = (Some(error.into()), signs.into());
+        (etcd.log.crash, etcd.log.signs) = (Some(error.into()), signs.into());
         scene.offered().is_some()
     };
     let (quota, damage) = ("--quota-backend-bytes=4294967296", &[LogSign::DiskBroken]);
@@ -334,7 +344,7 @@ fn a_repair_is_not_waited_for_once_etcd_fails_on_damaged_data() {
     wanted.progress.repaired.extend(Scene::of("etcd with an unknown flag").offered());
     assert!(is_settling(&wanted, &status));
     let salvage = Salvage { damage: vec!["a page is lost".into()], ..Salvage::default() };
-    status.hosts["node1"].etcd.as_mut().unwrap().salvage = Some(salvage.into());
+    status.hosts["node1"].etcd.as_mut().unwrap().stored.salvage = Some(salvage.into());
     assert!(!is_settling(&wanted, &status));
 }
 
@@ -344,7 +354,7 @@ fn a_run_waits_for_a_crash_loop_only_after_a_change() {
     scene.host("node1").logs[API].restarts = 3;
     assert!(is_stuck(&scene.wanted, &scene.status));
     let mut edited = scene.clone();
-    edited.facts().logged_pods.insert(API.into(), (String::new(), 0));
+    edited.facts().pods.logged_pods.insert(API.into(), (String::new(), 0));
     assert!(!is_stuck(&edited.wanted, &edited.status));
     scene.wanted.progress.started.push("node1".into());
     assert!(!is_stuck(&scene.wanted, &scene.status));

@@ -51,7 +51,7 @@ fn only_a_later_pods_log_casts_doubt_on_a_mirror_pod() {
     let mirror = &mut std::sync::Arc::make_mut(&mut scene.facts().evidence.objects).mirrors[0];
     (mirror.pod.uid, mirror.at) = (Some("own".into()), 100);
     for (written, repairs) in [(99, 1), (101, 0)] {
-        scene.facts().logged_pods.insert(API.into(), ("other".into(), written));
+        scene.facts().pods.logged_pods.insert(API.into(), ("other".into(), written));
         assert_eq!(scene.confirming(&[]).len(), repairs);
     }
 }
@@ -88,8 +88,8 @@ fn a_typo_costs_no_flag_that_was_added_by_hand() {
 fn an_upgrade_is_rolled_back_only_while_it_is_in_progress_and_at_fault() {
     let old = |pod| healthy(pod).replace(":v1.36.", ":v1.35.");
     let rolls_back = |mut scene: Scene| {
-        scene.facts().saved_manifests = vec![manifest("/tmp/kube-apiserver.yaml", &old(API))];
-        scene.facts().upgrading = true;
+        scene.facts().pods.saved_manifests = vec![manifest("/tmp/kube-apiserver.yaml", &old(API))];
+        scene.facts().kubeadm.upgrading = true;
         scene.offered().is_some_and(|repair| repair.what.starts_with("roll"))
     };
     let half_way =
@@ -168,14 +168,14 @@ fn a_parked_manifest_and_a_removed_admin_kubeconfig_need_their_names() {
         "an earlier copy is not a decision"
     );
     let (mut scene, admin) = (Scene::of("nothing"), "/etc/kubernetes/admin.conf");
-    scene.facts().damaged.insert(admin.into(), "is missing".into());
+    scene.facts().inputs.damaged.insert(admin.into(), "is missing".into());
     assert_eq!((scene.confirming(&[]).len(), scene.confirming(&[admin]).len()), (0, 1));
 }
 
 #[test]
 fn a_kubelet_configuration_from_the_config_map_needs_its_name() {
     let mut scene = Scene::of(&format!("{CONFIG} deleted"));
-    scene.host("node2").facts.changed.clear();
+    scene.host("node2").facts.inputs.changed.clear();
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert_eq!(scene.confirming(&[CONFIG]), [format!("restore {CONFIG} with kubeadm")]);
 }
@@ -198,7 +198,7 @@ fn a_mistyped_flag_or_path_is_reverted_if_the_result_has_run() {
     let path = "/etc/kubernetes/pki/sa.pbu";
     let mut typo =
         failing(&healthy(API).replace("sa.pub", "sa.pbu"), &format!("open {path}: no such file"));
-    typo.facts().damaged.insert(path.into(), "is missing".into());
+    typo.facts().inputs.damaged.insert(path.into(), "is missing".into());
     assert!(typo.with_mirror(&healthy(API)).confirming(&[])[0].contains("sa.pub"));
 }
 
@@ -218,7 +218,7 @@ fn a_kubelet_is_not_started_while_it_would_stop_a_working_pod() {
     let mut scene = Scene::of("nothing").with_container(API);
     scene.host("node1").kubelet = Unit::Inactive;
     scene.host("node1").manifests.shift_remove(API);
-    scene.facts().manifests.retain(|it| it.name != API);
+    scene.facts().pods.manifests.retain(|it| it.name != API);
     assert_eq!(scene.confirming(&[]), NOTHING);
     assert_eq!(
         scene.with_mirror(&healthy(API)).confirming(&[]),
@@ -238,7 +238,7 @@ fn an_encryption_configuration_has_to_have_the_key_that_is_in_use() {
     let path = "/etc/kubernetes/pki/enc.yaml";
     let text = with_lines(API, &format!("    - --encryption-provider-config={path}"));
     let mut scene = failing(&text, "no such file").with_backup();
-    scene.facts().damaged.insert(path.into(), "is missing".into());
+    scene.facts().inputs.damaged.insert(path.into(), "is missing".into());
     scene.archive().files.push(path.into());
     let scene =
         scene.with_saved_text(path, "resources: [{providers: [{aescbc: {keys: [{name: old}]}}]}]");

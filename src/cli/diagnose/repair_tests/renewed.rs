@@ -14,9 +14,9 @@ fn renewed(files: &[&str]) -> Scene {
 
 /// Makes these files on `node1` newer than its etcd.
 fn renewed_in(mut scene: Scene, files: &[&str]) -> Scene {
-    let later = scene.facts().now + 60;
-    scene.facts().changed.extend(files.iter().map(|file| (format!("{PKI}/{file}"), later)));
-    member(&mut scene).peer_key_matches = true;
+    let later = scene.facts().system.now + 60;
+    scene.facts().inputs.changed.extend(files.iter().map(|file| (format!("{PKI}/{file}"), later)));
+    member(&mut scene).peers.key_matches = true;
     scene
 }
 
@@ -25,7 +25,7 @@ fn member(scene: &mut Scene) -> &mut EtcdHost {
 }
 
 fn pod(scene: &mut Scene) -> &mut PodManifest {
-    scene.facts().manifests.iter_mut().find(|it| it.name == "etcd").unwrap()
+    scene.facts().pods.manifests.iter_mut().find(|it| it.name == "etcd").unwrap()
 }
 
 /// Returns the names of the files that the rollback is refused for.
@@ -53,11 +53,11 @@ fn an_answer_over_plain_http_proves_no_certificate() {
 #[test]
 fn a_sole_member_needs_a_peer_key_that_matches_and_that_it_can_read() {
     let mut scene = renewed(&["peer.key"]);
-    member(&mut scene).peer_key_matches = false;
+    member(&mut scene).peers.key_matches = false;
     assert_eq!(unread(&scene), ["peer.key"]);
 
     let mut scene = renewed(&["peer.key"]);
-    scene.facts().files[&format!("{PKI}/peer.key")].permissions[1] = "nobody".to_owned();
+    scene.facts().inputs.files[&format!("{PKI}/peer.key")].permissions[1] = "nobody".to_owned();
     assert_eq!(unread(&scene), ["peer.key"]);
 }
 
@@ -75,7 +75,7 @@ fn a_peer_certificate_must_be_accepted_in_both_directions() {
     assert_eq!(unread(&scene), NOTHING);
 
     for other in ["node2", "node3"] {
-        scene.status.hosts[other].etcd.as_mut().unwrap().peer_answers.clear();
+        scene.status.hosts[other].etcd.as_mut().unwrap().peers.answers.clear();
     }
     assert_eq!(unread(&scene), ["peer.crt"]);
 }

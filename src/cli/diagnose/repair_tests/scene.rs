@@ -63,7 +63,7 @@ impl Scene {
             },
             status,
         };
-        for pod in scene.facts().manifests.iter_mut().filter(|it| it.error.is_none()) {
+        for pod in scene.facts().pods.manifests.iter_mut().filter(|it| it.error.is_none()) {
             *pod = manifest(&pod.path, &text_of(pod));
         }
         scene.with_files().with_data("/var/lib/etcd", 100)
@@ -79,13 +79,16 @@ impl Scene {
 
     pub(super) fn with_manifest(mut self, name: &str, text: &str) -> Self {
         let path = format!("{MANIFESTS}/{name}");
-        self.facts().manifests.retain(|it| it.path != path);
-        self.facts().manifests.push(manifest(&path, text));
+        self.facts().pods.manifests.retain(|it| it.path != path);
+        self.facts().pods.manifests.push(manifest(&path, text));
         self
     }
 
     pub(super) fn exiting(mut self, pod: &str, error: &str) -> Self {
-        self.facts().exits.insert(pod.into(), Exit { status: None, error: Some(error.into()) });
+        self.facts()
+            .pods
+            .exits
+            .insert(pod.into(), Exit { status: None, error: Some(error.into()) });
         self
     }
 
@@ -93,8 +96,8 @@ impl Scene {
     pub(in crate::cli::diagnose) fn with_backup(mut self) -> Self {
         let facts = Self::of("nothing").facts().clone();
         let archive = HostArchive {
-            files: facts.changed.into_keys().collect(),
-            manifests: facts.manifests,
+            files: facts.inputs.changed.into_keys().collect(),
+            manifests: facts.pods.manifests,
             ..HostArchive::default()
         };
         self.wanted.saved_files =
@@ -148,13 +151,13 @@ impl Scene {
     fn with_files(mut self) -> Self {
         for host in ["node1", "node2"] {
             let KubeHost { facts, tools, .. } = self.host(host);
-            let paths = facts.changed.keys().filter(|path| !path.contains("bin/"));
-            facts.files = paths
+            let paths = facts.inputs.changed.keys().filter(|path| !path.contains("bin/"));
+            facts.inputs.files = paths
                 .map(|path| {
                     (path.clone(), File { digest: format!("{host} {path}"), ..File::default() })
                 })
                 .collect();
-            facts.versions.clone_from(tools);
+            facts.system.versions.clone_from(tools);
         }
         self
     }
@@ -162,7 +165,7 @@ impl Scene {
     fn with_saved_contents(mut self) -> Self {
         let mut then = Self::of("nothing");
         self.archive().record = Some(records(&then.wanted, &then.status)["node1"].clone());
-        self.archive().contents = then.facts().files.clone();
+        self.archive().contents = then.facts().inputs.files.clone();
         self
     }
 
@@ -187,6 +190,7 @@ impl Scene {
         let arguments = own.flags.iter().map(|(name, value)| format!("--{name}={value}")).collect();
         let mounts = own.mounts.into_iter().map(|(point, path)| (point, path.unwrap())).collect();
         self.facts()
+            .pods
             .containers
             .insert(pod.into(), Container { arguments, mounts, ..Container::default() });
         self
@@ -216,7 +220,7 @@ impl Scene {
 
     /// Replaces a file of the host after the backup.
     pub(super) fn with_rotated(mut self, path: &str) -> Self {
-        self.facts().files[path].digest = "rotated".into();
+        self.facts().inputs.files[path].digest = "rotated".into();
         self
     }
 
@@ -231,8 +235,8 @@ impl Scene {
     /// Adds a copy of a manifest in `/root`, with its change and modification times. The manifest vanished at 100.
     pub(super) fn with_copy(mut self, pod: &str, times: (i64, i64)) -> Self {
         let path = format!("/root/{pod}.yaml");
-        self.facts().moved_manifests.push(manifest(&path, &healthy(pod)));
-        self.facts().times = [(path, times), (MANIFESTS.into(), (100, 100))].into();
+        self.facts().pods.moved_manifests.push(manifest(&path, &healthy(pod)));
+        self.facts().pods.times = [(path, times), (MANIFESTS.into(), (100, 100))].into();
         self
     }
 }

@@ -116,7 +116,7 @@ fn no_host_is_reset_to_join_through_an_address_that_is_only_for_ssh() {
     scene.wanted.nodes[0].api_server = Some("192.0.2.1:6443".into());
     for (name, is_refused) in [("192.0.2.1", false), ("10.0.0.11", true)] {
         let identity = Identity { names: vec![name.into()], ..Identity::default() };
-        scene.facts().files["/etc/kubernetes/pki/apiserver.crt"].identities = vec![identity];
+        scene.facts().inputs.files["/etc/kubernetes/pki/apiserver.crt"].identities = vec![identity];
         let refusal = decide(&scene.wanted, &scene.status).err();
         assert_eq!(
             refusal.map(|it| it.way_out[0].contains("`ip=10.0.0.11`")),

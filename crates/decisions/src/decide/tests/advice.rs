@@ -182,7 +182,7 @@ fn all_is_well_only_where_one_may_fail() {
     const WELL: &str = "nothing: all is well";
     let untried = |etcd: &mut EtcdHost| {
         let answer = PeerAnswer::NotChecked { reason: "no answer".to_owned() };
-        etcd.peer_answers.insert(peer(1), answer);
+        etcd.peers.answers.insert(peer(1), answer);
     };
     for (name, lab, says) in vec![
         ("whole", three(), WELL),
@@ -272,15 +272,15 @@ fn what_is_due_soon_is_no_all_clear() {
         etcd.tools = Tools { etcd: version.clone(), etcdctl: version, ..Tools::default() };
     });
     assert!(tool.starts_with("install `etcdutl` 3.6.4 on node2; without it"), "{tool}");
-    let other = next(|etcd| etcd.stored_members = Some(stored(0x77, false)));
+    let other = next(|etcd| etcd.stored.members = Some(stored(0x77, false)));
     assert!(other.contains("the database on node2 has etcd119 (77), which was removed"), "{other}");
     assert!(other.ends_with("`rrecover play update-etcd -e etcd_programs=DIRECTORY`"), "{other}");
     let in_pod = next(|etcd| {
         etcd.deployment = Some(rrecover_state::paths::Deployment::Kubeadm);
-        etcd.stored_members = Some(stored(0x77, false));
+        etcd.stored.members = Some(stored(0x77, false));
     });
     assert!(in_pod.ends_with("3.5.26 repairs the list at its first start"), "{in_pod}");
-    let refused = next(|etcd| etcd.stored_members = Some(stored(0xe3, true)));
+    let refused = next(|etcd| etcd.stored.members = Some(stored(0xe3, true)));
     assert!(
         refused.contains("replace the member on node2: its database wrongly lists etcd227"),
         "{refused}"
@@ -332,7 +332,7 @@ fn a_removed_member_is_taken_out_of_the_file_that_its_installer_reads() {
 fn members_that_crash_are_quoted_and_not_promised_to_start() {
     let crashing = |lab: Lab, name: &str| {
         lab.failed(name, &[])
-            .etcd(name, |etcd| etcd.crash = Some("open /db: permission denied".into()))
+            .etcd(name, |etcd| etcd.log.crash = Some("open /db: permission denied".into()))
     };
     let found = diagnosis(&three().each(&["node2", "node3"], crashing));
     assert_eq!(found.sentence, "quorum is lost, as etcd crashes on node2 and node3");
@@ -348,7 +348,7 @@ fn a_damaged_database_is_never_offered_although_it_is_the_newest() {
     let damaged = |lab: Lab, name: &str| {
         lab.stopped_at(name, 900)
             .failed(name, &[LogSign::DiskBroken])
-            .etcd(name, |etcd| etcd.database_damaged = true)
+            .etcd(name, |etcd| etcd.stored.database_damaged = true)
     };
     let some = diagnosis(&three().stopped_at("node1", 5).each(&["node2", "node3"], damaged));
     let commands: Vec<&str> = some.ways.iter().map(|way| way.command.as_str()).collect();
@@ -362,7 +362,7 @@ fn a_damaged_database_is_never_offered_although_it_is_the_newest() {
         revision: Some(4),
     };
     let all = three().each(&["node1", "node2", "node3"], damaged);
-    let all = diagnosis(&all.etcd("node1", |etcd| etcd.copies = vec![copy]));
+    let all = diagnosis(&all.etcd("node1", |etcd| etcd.marks.copies = vec![copy]));
     assert_eq!(all.verdict, Verdict::QuorumLostNoData);
     assert!(all.ways[0].what.contains(path), "{:?}", all.ways);
 }

@@ -91,7 +91,7 @@ fn members_that_a_database_has_without_a_name_are_named() {
     let member =
         |id| rrecover_state::status::StoredMember { id, learner: true, ..Default::default() };
     let stored = [0xe2, 0xe3, 0x77].map(member).to_vec();
-    let next = diagnosis(&three().etcd("node1", |etcd| etcd.stored_members = Some(stored))).next;
+    let next = diagnosis(&three().etcd("node1", |etcd| etcd.stored.members = Some(stored))).next;
     assert!(
         next.contains("has the member 77, which was removed, and etcd2 and etcd3 as learners"),
         "{next}"

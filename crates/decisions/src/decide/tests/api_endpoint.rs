@@ -67,7 +67,8 @@ fn another_address_of_a_control_plane_goes_with_it() {
         leave(&three(), &["node1"]).using("worker1", "192.0.2.1:6443").on("node1", |kube| {
             let lines = ["2: eth0 inet 10.0.0.1/24", line];
             kube.layout.interfaces = lines.into_iter().filter_map(Interface::parse).collect();
-            kube.facts.addresses = kube.layout.interfaces.iter().map(Interface::address).collect();
+            kube.facts.system.addresses =
+                kube.layout.interfaces.iter().map(Interface::address).collect();
         })
     };
     assert_eq!(endpoint(&with("3: eth1 inet 192.0.2.1/32").decided()).clients, ["worker1"]);

@@ -19,9 +19,11 @@ fn all_members_begin_at_once_unless_that_was_tried_in_vain() {
     let together = restored(&lab());
     assert!(together.at_once && together.token.ends_with("-rr-RUN"), "{together:?}");
     assert_eq!(together.initial_cluster.split(',').count(), 3);
-    assert!(restored(&lab().etcd("node1", |etcd| etcd.undone_by = Some("OLD".into()))).at_once);
+    assert!(
+        restored(&lab().etcd("node1", |etcd| etcd.marks.undone_by = Some("OLD".into()))).at_once
+    );
 
-    let undone = restored(&lab().etcd("node2", |etcd| etcd.undone_by = Some("RUN".into())));
+    let undone = restored(&lab().etcd("node2", |etcd| etcd.marks.undone_by = Some("RUN".into())));
     let cut_off = restored(&lab().set_aside("node1", "RUN").half_restored("node1", "RUN"));
     for alone in [undone, cut_off] {
         assert!(!alone.at_once && alone.token.ends_with("-rr-RUN-alone"), "{alone:?}");

@@ -141,7 +141,9 @@ fn api_servers_and_kubeadm_config_that_lack_a_member_are_named() {
     assert!(!advice(&case(&pods())).contains("sync-etcd-endpoints"));
     let stale = case(&pods())
         .on("cp2", |kube| kube.manifests["kube-apiserver"].etcd_servers.truncate(2))
-        .on("cp1", |kube| kube.facts.etcd_endpoints = vec!["https://10.0.0.9:2379".to_owned()]);
+        .on("cp1", |kube| {
+            kube.facts.kubeadm.etcd_endpoints = vec!["https://10.0.0.9:2379".to_owned()];
+        });
     let said = advice(&stale);
     assert!(said.contains("`--etcd-servers` on cp2 and `kubeadm-config`"), "{said}");
 }

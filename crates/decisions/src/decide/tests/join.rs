@@ -302,7 +302,7 @@ fn pods_that_know_an_etcd_from_before_its_restore_are_started_anew() {
     let restored = 1_750_000_000;
     let mut case = wanting(Goal::Recover, &three());
     case.status.observed_at = "2026-11-21T00:00:00Z".to_owned();
-    case.status.hosts["node1"].etcd.as_mut().unwrap().restored = Some(RestoreRecord {
+    case.status.hosts["node1"].etcd.as_mut().unwrap().marks.restored = Some(RestoreRecord {
         token: String::new(),
         at: restored,
         snapshot: None,

@@ -7,7 +7,6 @@ mod after;
 mod seen;
 mod wanted;
 
-use indexmap::IndexMap;
 use rrecover_state::kube::layout::{Located, Origin};
 use rrecover_state::paths::Deployment;
 use rrecover_state::status::{
@@ -139,13 +138,6 @@ fn host(name: &str, role: Role) -> Host {
         tools: Tools::default(),
         has_ca_key: true,
         own_view: Err("connection refused".into()),
-        peer_views: IndexMap::new(),
-        peer_list: None,
-        log_signs: Vec::new(),
-        leftovers: Vec::new(),
-        restored: None,
-        recovered_by: None,
-        told_operator: false,
         ..EtcdHost::default()
     };
     Host {
@@ -227,7 +219,7 @@ impl Lab {
                 etcd.data.free_bytes = 0;
             }
             etcd.unit = Unit::Failed;
-            etcd.log_signs = signs.to_vec();
+            etcd.log.signs = signs.to_vec();
         })
     }
 
@@ -367,7 +359,7 @@ impl Lab {
         self.aside(seed, "OLD").etcd(seed, |etcd| {
             let token = "k8s_etcd-rr-OLD".to_owned();
             etcd.config.as_mut().unwrap().token.clone_from(&token);
-            etcd.restored = Some(RestoreRecord {
+            etcd.marks.restored = Some(RestoreRecord {
                 token,
                 at: 0,
                 snapshot: Some("00".into()),
@@ -389,7 +381,7 @@ impl Lab {
 
     fn left(self, name: &str, run: &str, kind: LeftoverKind, word: &str) -> Self {
         let path = format!("/var/lib/etcd.{word}-{run}");
-        self.etcd(name, |etcd| etcd.leftovers.push(Leftover { path, kind, run: run.into() }))
+        self.etcd(name, |etcd| etcd.marks.leftovers.push(Leftover { path, kind, run: run.into() }))
     }
 
     /// Stopped, with data that was read from its file.
@@ -401,7 +393,7 @@ impl Lab {
 
     /// Carries the mark of a run that made a member of it.
     pub(super) fn marked(self, name: &str) -> Self {
-        self.etcd(name, |etcd| etcd.recovered_by = Some("OLD".into()))
+        self.etcd(name, |etcd| etcd.marks.recovered_by = Some("OLD".into()))
     }
 
     /// Retired by a run that was cut off: stopped, data set aside.

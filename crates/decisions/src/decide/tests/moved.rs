@@ -70,7 +70,7 @@ fn what_an_earlier_run_has_moved_is_known_by_its_mark() {
     assert_eq!(addresses(&case).len(), 2);
     let mark = [("10.7.7.1", "10.0.0.1"), ("10.7.7.2", "10.6.6.6")];
     let mark = mark.map(|(old, new)| (old.to_owned(), new.to_owned()));
-    case.status.hosts["node2"].etcd.as_mut().unwrap().moved = mark.clone().into();
+    case.status.hosts["node2"].etcd.as_mut().unwrap().marks.moved = mark.clone().into();
     assert_eq!(addresses(&case).len(), 3);
     assert!(addresses(&case).contains(&mark[0]));
 }
@@ -85,7 +85,7 @@ fn a_member_that_was_cut_off_while_it_moved_is_found_by_its_name() {
     let mut case = moved(&lab);
     case.status.hosts["node1"].etcd.as_mut().unwrap().own_view = Err("it starts".to_owned());
     let mark = [("10.0.0.9".to_owned(), "10.9.9.1".to_owned())];
-    case.status.hosts["node2"].etcd.as_mut().unwrap().moved = mark.into();
+    case.status.hosts["node2"].etcd.as_mut().unwrap().marks.moved = mark.into();
     let promised = case.decided().etcd.promised;
     assert!(promised.iter().any(|one| one.host == "node1"), "{promised:?}");
 }

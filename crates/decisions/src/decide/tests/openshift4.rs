@@ -17,7 +17,7 @@ fn planes() -> Lab {
 cases! {
     all_is_well: planes() => "Ok: nothing = node1,node2,node3";
     what_a_run_that_died_told_the_operator_is_taken_back:
-        planes().etcd("node2", |etcd| etcd.told_operator = true) => "Ok: repair = node1,node2,node3";
+        planes().etcd("node2", |etcd| etcd.marks.told_operator = true) => "Ok: repair = node1,node2,node3";
     what_is_stopped_is_started: planes().stopped("node2") => "DegradedQuorumKept: start node2";
     a_dead_member_leaves: planes().dead("node2").declared("node2") =>
         "DegradedQuorumKept: repair -etcd2 = node1,node3";
@@ -56,7 +56,7 @@ fn a_stopped_member_is_recognized_by_the_members_in_its_database() {
         let member = |id| StoredMember { id, name: format!("{id:x}"), ..StoredMember::default() };
         let lab = planes().stopped_at("node2", revision).etcd("node2", |etcd| {
             etcd.config = None;
-            etcd.stored_members = Some(stored.map(member).to_vec());
+            etcd.stored.members = Some(stored.map(member).to_vec());
         });
         let (wanted, status) = (lab.wanted(), lab.status());
         let change = Change { starts: vec!["node2".into()], ..Change::default() };

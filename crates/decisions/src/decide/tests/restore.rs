@@ -272,7 +272,7 @@ fn k_12_a_second_voter_without_learners_is_warned_of() {
     assert!(warned(&lab(1).version("3.5.16").fresh("node2")));
     let lost = || one_of_three().version("3.5.16").fresh("node4");
     assert!(!warned(&lost()), "they start together");
-    assert!(warned(&lost().etcd("node1", |etcd| etcd.undone_by = Some("RUN".into()))));
+    assert!(warned(&lost().etcd("node1", |etcd| etcd.marks.undone_by = Some("RUN".into()))));
     assert!(!warned(&lab(1).version("3.4.23").fresh("node2")));
     assert!(!warned(&lab(2).version("3.5.16").fresh("node3")));
 }

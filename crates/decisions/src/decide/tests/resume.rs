@@ -59,7 +59,7 @@ cases! {
     b_only_the_old_data_is_there: survivor().set_aside("node1", "OLD") =>
         "QuorumLostNoData: restore on node1(.rrecover-OLD) = node1 ?3";
     b_only_the_restored_data_is_there:
-        survivor().set_aside("node1", "OLD").etcd("node1", |etcd| etcd.leftovers.clear())
+        survivor().set_aside("node1", "OLD").etcd("node1", |etcd| etcd.marks.leftovers.clear())
             .half_restored("node1", "OLD") =>
         "QuorumLostSurvivor: restore on node1(.new-OLD) = node1 ?2";
     b_goes_before_another_survivor:
@@ -105,7 +105,7 @@ cases! {
     one_that_was_to_begin_with_others_is_not_started_alone:
         reinstalled().stopped("node1").aside("node1", "OLD").etcd("node1", |etcd| {
             let token = "k8s_etcd-rr-OLD".to_owned();
-            etcd.restored = Some(RestoreRecord { token, at: 0, snapshot: None, alone: false, ..RestoreRecord::default() });
+            etcd.marks.restored = Some(RestoreRecord { token, at: 0, snapshot: None, alone: false, ..RestoreRecord::default() });
         }) => "QuorumLostSurvivor: restore on node1() +node2~,node3~ = node1,node2,node3 ?1";
     the_seed_s_settings_are_written:
         survivor().restored_on("node1").stopped("node1") => "QuorumLostRecoverable: start node1";
@@ -132,7 +132,7 @@ cases! {
             .snapshot_file(|file| file.sha256 = "11".into()) => "DegradedQuorumKept: refuse I-03";
     so_is_a_snapshot_after_a_restore_of_own_data:
         reinstalled().restored_on("node1").snapshot(400).etcd("node1", |etcd| {
-            etcd.restored.as_mut().unwrap().snapshot = None;
+            etcd.marks.restored.as_mut().unwrap().snapshot = None;
         }) => "DegradedQuorumKept: refuse I-03";
     settings_still_name_the_old_members:
         survivor().restored_on("node1").etcd("node1", |etcd| {
@@ -186,7 +186,7 @@ cases! {
     restored_with_the_others_and_still_declared_stays:
         three().declared("node3").etcd("node3", |etcd| {
             let token = "k8s_etcd-rr-OLD".to_owned();
-            etcd.restored = Some(RestoreRecord { token, at: 0, snapshot: None, alone: false, ..RestoreRecord::default() });
+            etcd.marks.restored = Some(RestoreRecord { token, at: 0, snapshot: None, alone: false, ..RestoreRecord::default() });
         }) => "Ok: nothing = node1,node2,node3";
     trusted_it_is_removed_again:
         three().aside("node3", "OLD").declared("node3").trust() =>
@@ -258,7 +258,7 @@ fn the_token_of_a_restore_is_written_by_the_run_that_finishes_it() {
     let unwritten = |token: &str, resumes| {
         let mut case = super::join::wanting(Goal::Recover, &three());
         case.wanted.progress.resumes = resumes;
-        case.status.hosts["node1"].etcd.as_mut().unwrap().restored = Some(RestoreRecord {
+        case.status.hosts["node1"].etcd.as_mut().unwrap().marks.restored = Some(RestoreRecord {
             token: token.into(),
             at: 0,
             snapshot: None,

@@ -32,9 +32,9 @@ fn logged(id: u64) -> Member {
 fn examined(lab: Lab, name: &str, salvage: Salvage) -> Lab {
     let voters = lab.wanted().hosts.len() as u64;
     lab.stopped_at(name, 5).failed(name, &[LogSign::DiskBroken]).etcd(name, |etcd| {
-        etcd.database_damaged = true;
+        etcd.stored.database_damaged = true;
         let (damage, members) = (vec!["torn".to_owned()], Some((1..=voters).map(logged).collect()));
-        etcd.salvage = Some(Box::new(Salvage { damage, members, ..salvage }));
+        etcd.stored.salvage = Some(Box::new(Salvage { damage, members, ..salvage }));
     })
 }
 
@@ -59,8 +59,8 @@ fn an_exact_salvage_of_the_only_member_loses_nothing() {
 /// The only host of the inventory is a pod whose flags list only itself, and whose database is unreadable.
 fn first_of(voters: Option<u64>) -> Lab {
     damaged(lab(1), "node1", 900, None).stacked().etcd("node1", |etcd| {
-        etcd.stored_members = None;
-        etcd.salvage.as_mut().unwrap().members =
+        etcd.stored.members = None;
+        etcd.stored.salvage.as_mut().unwrap().members =
             voters.map(|last| (1..=last).map(logged).collect());
     })
 }
@@ -83,10 +83,11 @@ fn a_stale_member_is_not_restored_over_a_later_log_without_a_database() {
         let lab = damaged(three().wiped("node2").stopped_at("node3", 108), "node1", 0, Some(9));
         let lab = lab.failed("node3", &[]).etcd("node3", |etcd| {
             let found = Salvaged { revision: 108, last_entry: (2, 120), ..Salvaged::default() };
-            etcd.salvage = Some(Salvage { found: Some(found), ..Salvage::default() }.into());
+            etcd.stored.salvage = Some(Salvage { found: Some(found), ..Salvage::default() }.into());
         });
         let lab = lab.etcd("node1", |etcd| {
-            etcd.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry = (2, last_index);
+            etcd.stored.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry =
+                (2, last_index);
         });
         let change = Change { restores_on: Some("node3".to_owned()), ..Change::default() };
         Guard::default().check(&lab.wanted(), &lab.status(), &change)
@@ -125,7 +126,7 @@ fn an_exact_salvage_is_not_preferred_to_later_writes_with_holes_unasked() {
 fn the_failed_writes_of_a_deposed_leader_do_not_count() {
     let both = damaged(damaged(three(), "node1", 950, None), "node2", 905, None).wiped("node3");
     let lab = both.etcd("node2", |etcd| {
-        etcd.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry.0 += 1;
+        etcd.stored.salvage.as_mut().unwrap().found.as_mut().unwrap().last_entry.0 += 1;
     });
     assert_eq!(salvage(&lab), (Some("node2".to_owned()), String::new(), 0));
 }
@@ -164,7 +165,8 @@ fn a_given_snapshot_is_restored_and_a_quorum_replaces_the_member() {
 
 #[test]
 fn the_controllers_are_not_started_outside_the_limit() {
-    let lab = three().etcd("node1", |etcd| etcd.salvage_marks.unconfirmed = Some("holes".into()));
+    let lab =
+        three().etcd("node1", |etcd| etcd.marks.salvage_marks.unconfirmed = Some("holes".into()));
     let mut case = wanting(Goal::Recover, &lab);
     case.wanted.consent.confirmed_repairs = vec!["controllers".to_owned()];
     assert_eq!(case.decided().etcd.release, ["node2", "node3", "node1"]);

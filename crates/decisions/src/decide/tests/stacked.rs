@@ -56,11 +56,15 @@ fn the_database_or_the_log_shows_that_a_configured_member_was_removed() {
     for (ids, expected) in [(&[1][..], 1), (&[1, 9], 2), (&[2], 2)] {
         let nameless = |id: &u64| StoredMember { peer_urls: urls(&[*id]), ..Default::default() };
         let stored = Some(ids.iter().map(nameless).collect());
-        assert_eq!(voters(&|etcd| etcd.stored_members.clone_from(&stored)), expected, "{ids:?}");
+        assert_eq!(voters(&|etcd| etcd.stored.members.clone_from(&stored)), expected, "{ids:?}");
         let member = |id: &u64| Member { peer_urls: urls(&[*id]), ..Member::default() };
         let logged =
             Salvage { members: Some(ids.iter().map(member).collect()), ..Salvage::default() };
-        assert_eq!(voters(&|etcd| etcd.salvage = Some(logged.clone().into())), expected, "{ids:?}");
+        assert_eq!(
+            voters(&|etcd| etcd.stored.salvage = Some(logged.clone().into())),
+            expected,
+            "{ids:?}"
+        );
     }
 }
 
@@ -120,7 +124,7 @@ fn a_control_plane_with_its_own_address_and_the_ca_keeps_its_node() {
             "https://192.0.2.1:2380".to_owned(),
         );
         let addresses = Vec::from_iter(has_address.then(|| host_of(&own).to_owned()));
-        let decision = case.on("node1", |kube| kube.facts.addresses = addresses).decided();
+        let decision = case.on("node1", |kube| kube.facts.system.addresses = addresses).decided();
         let kube = decision.kube.unwrap();
         assert_eq!(decision.etcd.joining.iter().any(|it| it.peer_url == own), keeps);
         assert_eq!((kube.joining.is_empty(), kube.forget.is_empty()), (keeps, keeps));
@@ -159,7 +163,7 @@ fn who_is_a_member_is_not_read_from_a_pods_settings() {
     assert_eq!(super::outcome(&lab), "QuorumLostRecoverable: refuse I-03");
     let members = three().status().hosts["node2"].own().unwrap().members.clone().unwrap();
     let told = Some(PeerList { cluster_id: 7, members });
-    let lab = lab.etcd("node1", |etcd| etcd.peer_list = told);
+    let lab = lab.etcd("node1", |etcd| etcd.peers.list = told);
     assert_eq!(super::outcome(&lab), "QuorumLostSurvivor: restore on node1() = node1 ?1");
     assert_eq!(decision(&lab).etcd.restore.unwrap().cluster_id_before.unwrap(), "7");
 }

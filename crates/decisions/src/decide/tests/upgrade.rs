@@ -24,7 +24,7 @@ fn a_cluster_that_is_well_is_told_how_to_get_back() {
 #[test]
 fn what_has_to_be_done_first_is_named() {
     let zombie = StoredMember { id: 0x77, name: "etcd9".into(), ..StoredMember::default() };
-    let zombie = three().etcd("node2", |etcd| etcd.stored_members = Some(vec![zombie]));
+    let zombie = three().etcd("node2", |etcd| etcd.stored.members = Some(vec![zombie]));
     assert!(
         in_the_way(&zombie).contains("etcd9 (77), which was removed"),
         "{}",

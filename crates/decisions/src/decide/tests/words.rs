@@ -297,7 +297,7 @@ fn a_host_that_was_not_looked_at_is_down() {
     status.hosts.shift_remove("node3");
     for host in status.hosts.values_mut() {
         let etcd = host.etcd.as_mut().unwrap();
-        etcd.peer_views.retain(|url, _| !url.contains("10.0.0.3"));
+        etcd.peers.views.retain(|url, _| !url.contains("10.0.0.3"));
     }
     assert!(status.hosts.values().all(|host| host.reach == Reach::Reached));
     let seen = assess(&lab.wanted(), &status);

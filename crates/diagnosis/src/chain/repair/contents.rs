@@ -179,7 +179,7 @@ fn errors(host: &Host<'_>) -> String {
 fn kept(host: &Host<'_>, path: &str) -> Vec<Identity> {
     let own = host
         .facts()
-        .flat_map(|facts| facts.files.keys())
+        .flat_map(|facts| facts.inputs.files.keys())
         .filter_map(|it| Some((it, host.file(it)?)));
     let recorded = host.record().into_iter().flat_map(|record| &record.files);
     let lost = recorded.filter(|(it, _)| is_authority(it) && host.file(it).is_none());
@@ -199,7 +199,7 @@ fn credential(host: &Host<'_>, copy: &Copy<'_>) -> Effect {
     let peers =
         host.peers().filter(|peer| is_ready(&peer.wanted.host) && peer.kube.facts.has_intact(path));
     let mut references =
-        peers.map(|peer| &peer.kube.facts.files).chain(host.record().map(|it| &it.files));
+        peers.map(|peer| &peer.kube.facts.inputs.files).chain(host.record().map(|it| &it.files));
     let reference = references.find(|files| {
         own.zip(files.get(&half)).is_none_or(|(now, then)| now.half() == then.half())
     });
@@ -258,7 +258,7 @@ pub(super) fn replaced_by_kubeadm(host: &Host<'_>, path: &str) -> Option<File> {
             let node = host.node().filter(|_| file_name(&path) == "apiserver.crt")?;
             let peer = host.peers().find(|peer| peer.kube.facts.has_intact(&path))?;
             let (mut file, replace) =
-                (peer.kube.facts.files.get(&path)?.clone(), peer.renamed(&node));
+                (peer.kube.facts.inputs.files.get(&path)?.clone(), peer.renamed(&node));
             let names = &mut file.identities.first_mut()?.names;
             // The peer's own address may also be the cluster's endpoint.
             names.extend(names.clone().iter().filter_map(|name| replace.get(name).cloned()));

@@ -83,7 +83,7 @@ fn unread(
     let is_vetted = |process: &str, path: &String| {
         // The process fails with the kubeconfig that it has read, and the probe has succeeded with this one.
         let is_cure = matches!(&repair.fix, RepairAction::Restart { name } if name == process)
-            && host.facts().any(|it| it.working_edges.contains(path));
+            && host.facts().any(|it| it.edges.working_edges.contains(path));
         is_cure || repairs.iter().any(|it| it.fix.writes(path))
     };
     let pairs =
@@ -103,7 +103,7 @@ fn manifest_after(node: &Node<'_>, repair: &HostRepair) -> Option<(Pod, Option<P
     })?;
     let on = |host: &str, path: &str| {
         let facts = &node.host.cluster.status.hosts.get(host)?.kube()?.facts;
-        let all = [&facts.manifests, &facts.saved_manifests, &facts.moved_manifests];
+        let all = [&facts.pods.manifests, &facts.pods.saved_manifests, &facts.pods.moved_manifests];
         all.into_iter().flatten().find(|it| it.path == path)
     };
     let result = || match &repair.fix {
@@ -175,7 +175,7 @@ fn of_etcd_manifest(node: &Node<'_>, result: Option<&PodSpec>) -> Option<Vec<Str
     let Some(result) = result else {
         return Some(vec![node.host.etcd?.1.etcd()?.data.path.clone()]);
     };
-    let is_known = node.kube.facts.containers.contains_key(Pod::Etcd.name());
+    let is_known = node.kube.facts.pods.containers.contains_key(Pod::Etcd.name());
     let serves = is_known && node.works(Pod::Etcd) && node.may_run(Pod::Etcd, result);
     (!serves).then(|| vec![result.data_dir().unwrap_or_default()])
 }
@@ -191,7 +191,7 @@ fn data_directories(
     if member.is_run(Deployment::Kubeadm) {
         let node = host.node().filter(|_| etcd.has_data())?;
         // Without the kubelet's configuration, only etcd's own probe has found the manifest.
-        if node.kube.facts.manifests.is_empty() && etcd.enabled && !node.works(Pod::Etcd) {
+        if node.kube.facts.pods.manifests.is_empty() && etcd.enabled && !node.works(Pod::Etcd) {
             return Some(vec![etcd.data.path.clone()]);
         }
         // A kubelet that starts applies a manifest that was edited while it was down.
@@ -220,8 +220,9 @@ fn data_directories(
 /// Returns the decisions of an operator that a repair reverses, each with the name that confirms it.
 fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(String, String)> {
     let node = host.node();
-    let is_missing =
-        |path: &str| host.facts().any(|it| it.damaged.get(path).is_some_and(|it| it == MISSING));
+    let is_missing = |path: &str| {
+        host.facts().any(|it| it.inputs.damaged.get(path).is_some_and(|it| it == MISSING))
+    };
     let mut all = Vec::new();
     match (scope::of(repair), repair.fix.path()) {
         (Scope::Decision(name, why), _) => all.push((name, why)),
@@ -259,13 +260,13 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
 /// A kubelet that starts stops each working pod whose manifest was removed or edited while it was down.
 fn pending_edits(node: &Node<'_>, repair: &HostRepair) -> Vec<(String, String)> {
     let starts = node.kube.kubelet != Unit::Active
-        && node.kube.facts.static_pod_path.as_ref().is_some_and(|it| !it.is_empty())
+        && node.kube.facts.pods.static_pod_path.as_ref().is_some_and(|it| !it.is_empty())
         && repair.units.iter().any(|unit| unit == "kubelet");
     let is_stopped = |pod: &Pod| {
         pod_state::runs(node, *pod)
             && !node.specs(*pod).any(|spec| node.may_run(*pod, spec))
-            && !(*pod == Pod::Etcd && node.kube.facts.etcd_stopped)
-            && node.kube.facts.containers.contains_key(pod.name())
+            && !(*pod == Pod::Etcd && node.kube.facts.pods.etcd_stopped)
+            && node.kube.facts.pods.containers.contains_key(pod.name())
     };
     let of_control_plane = Pod::ALL.into_iter().filter(is_stopped);
     let of_control_plane =
@@ -280,11 +281,11 @@ fn pending_edits(node: &Node<'_>, repair: &HostRepair) -> Vec<(String, String)> 
 /// Returns each manifest of the endpoint that was written after its process had started, with that process's name.
 fn edited_endpoint_pods(node: &Node<'_>) -> impl Iterator<Item = (String, &'static str)> {
     let (facts, processes) = (&node.kube.facts, &node.kube.processes);
-    facts.manifests.iter().filter_map(move |pod| {
+    facts.pods.manifests.iter().filter_map(move |pod| {
         let name = ["haproxy", "keepalived", "kube-vip", "nginx"]
             .into_iter()
             .find(|it| is_pod_of(pod, it))?;
-        (*facts.changed.get(&pod.path)? > processes.get(name)? + ROUNDED)
+        (*facts.inputs.changed.get(&pod.path)? > processes.get(name)? + ROUNDED)
             .then(|| (pod.path.clone(), name))
     })
 }

@@ -48,7 +48,7 @@ const MOST_PEERS: usize = 5;
 pub(super) fn restore(host: &Host<'_>, path: &str) -> Option<HostRepair> {
     let mut all = candidates(host, path);
     // If both halves of a key pair are damaged, they have to come from the same source.
-    let is_damaged = |it: &String| host.facts().any(|facts| facts.damaged.contains_key(it));
+    let is_damaged = |it: &String| host.facts().any(|facts| facts.inputs.damaged.contains_key(it));
     let key = other_half(path)
         .filter(|it| is_damaged(it) && [".key", "-key.pem"].iter().any(|end| it.ends_with(end)));
     if let Some(of_key) = key.and_then(|key| restore(host, &key)) {
@@ -118,8 +118,13 @@ pub(super) fn candidates(host: &Host<'_>, path: &str) -> Vec<HostRepair> {
 fn from_record(host: &Host<'_>, path: &str) -> Option<HostRepair> {
     let record = host.record()?;
     let file = record.files.get(path)?;
-    let others =
-        host.cluster.status.hosts.values().flat_map(HostStatus::facts).map(|facts| &facts.files);
+    let others = host
+        .cluster
+        .status
+        .hosts
+        .values()
+        .flat_map(HostStatus::facts)
+        .map(|facts| &facts.inputs.files);
     let others = others.chain(host.archive().map(|archive| &archive.contents));
     let copies: Vec<&str> = others.filter_map(|files| files.get(path)?.text.as_deref()).collect();
     let what = format!("restore {path} from {}", Origin::Record(record.at));
@@ -134,7 +139,7 @@ fn from_record(host: &Host<'_>, path: &str) -> Option<HostRepair> {
 
 /// Like [`restore`] for a unit's file that systemd no longer knows, or a binary that is not found. The copies tell the whole path.
 pub(super) fn restore_named(host: &Host<'_>, end: &str) -> Option<HostRepair> {
-    let of_peers = host.peers().flat_map(|peer| peer.kube.facts.changed.keys());
+    let of_peers = host.peers().flat_map(|peer| peer.kube.facts.inputs.changed.keys());
     let programs = host.saved_programs();
     let saved = host.archive().into_iter().chain(programs).flat_map(|archive| &archive.files);
     let recorded = host.record().into_iter().flat_map(|record| record.files.keys());
@@ -165,7 +170,7 @@ fn fits(host: &Host<'_>, pod: Pod, copy: &PodManifest, beside: &[PodManifest]) -
             all.iter().filter(|it| Pod::ALL[1..].iter().any(|pod| pod.name() == it.name));
         of_kubernetes.map(|it| it.tag().to_owned()).collect()
     };
-    let (own, theirs) = (versions(&node.kube.facts.manifests), versions(beside));
+    let (own, theirs) = (versions(&node.kube.facts.pods.manifests), versions(beside));
     let data = host.etcd.and_then(|(_, node)| node.etcd()).map(|etcd| &etcd.data.path);
     let kubelet = node.kube.tools.get("kubelet").and_then(|version| Version::parse(version));
     let like_kubelet =
@@ -186,7 +191,7 @@ fn from_peer(host: &Host<'_>, peer: Peer<'_>, path: &str) -> Option<Way> {
                     peer.runs(pod)
                         && facts
                             .manifests_of(pod.name())
-                            .any(|it| fits(host, pod, it, &facts.manifests))
+                            .any(|it| fits(host, pod, it, &facts.pods.manifests))
                 }
                 None if is_pem(path) => is_authority(path),
                 // A kubelet's kubeconfig has no identity of its own if it refers to the rotated certificate.
@@ -200,8 +205,14 @@ fn from_peer(host: &Host<'_>, peer: Peer<'_>, path: &str) -> Option<Way> {
                 }
             }
     };
-    let text =
-        peer.kube.facts.files.get(path).and_then(|it| it.text.as_deref()).unwrap_or_default();
+    let text = peer
+        .kube
+        .facts
+        .inputs
+        .files
+        .get(path)
+        .and_then(|it| it.text.as_deref())
+        .unwrap_or_default();
     (has(&peer) && !text.contains("providerID") && !text.contains("--provider-id")).then_some(())?;
     let (from, is_same) = (peer.wanted.host.clone(), is_binary || is_pem(path));
     let replace = if is_same { IndexMap::new() } else { peer.renamed(&node) };
@@ -247,8 +258,10 @@ fn from_backup(host: &Host<'_>, path: &str) -> Option<Way> {
 }
 
 fn from_saved_copy(host: &Host<'_>, path: &str) -> Option<Way> {
-    let (pod, saved) =
-        (pod_of(path).filter(|pod| *pod != Pod::Etcd)?, &host.node()?.kube.facts.saved_manifests);
+    let (pod, saved) = (
+        pod_of(path).filter(|pod| *pod != Pod::Etcd)?,
+        &host.node()?.kube.facts.pods.saved_manifests,
+    );
     let copy = saved.iter().find(|it| it.name == pod.name() && fits(host, pod, it, saved))?;
     let source = Source::copy(&host.name, &copy.path);
     let caveat = "without the changes since kubeadm saved it".to_owned();
@@ -321,7 +334,9 @@ fn can_sign(kube: &KubeHost, end: &str) -> bool {
     let mut named = kube.certificates.iter().filter(|it| {
         it.path.ends_with(end) && it.path.contains("/etcd/") == end.contains("/etcd/")
     });
-    named.any(|it| it.has_key && !kube.facts.damaged.contains_key(&it.path.replace(".crt", ".key")))
+    named.any(|it| {
+        it.has_key && !kube.facts.inputs.damaged.contains_key(&it.path.replace(".crt", ".key"))
+    })
 }
 
 /// Returns a host from which the cluster's objects can be read, with its etcd database unless its API server is ready.
@@ -330,14 +345,14 @@ fn stored_objects(host: &Host<'_>) -> Option<(String, Option<String>)> {
     let has_client = |name: &&str| {
         hosts[*name]
             .kube()
-            .is_some_and(|it| !it.facts.damaged.contains_key(&it.layout.admin_conf()))
+            .is_some_and(|it| !it.facts.inputs.damaged.contains_key(&it.layout.admin_conf()))
     };
     let database = |name: &String| {
         let etcd = hosts
             .get(name)?
             .etcd
             .as_ref()
-            .filter(|etcd| etcd.has_data() && !etcd.database_damaged)?;
+            .filter(|etcd| etcd.has_data() && !etcd.stored.database_damaged)?;
         Some((name.clone(), Some(format!("{}/member/snap/db", etcd.data.path))))
     };
     let api = host.cluster.ready_apis().find(has_client).map(|name| (name.to_owned(), None));

@@ -11,7 +11,7 @@ use rrecover_state::repair::{HostRepair, RepairAction};
 pub(super) fn shared(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let (host, odd) = (node.host, odd(node).filter(|it| it.is_majority)?);
     let own = &host.file(&odd.path)?.identities;
-    let mut certificates = node.kube.facts.files.values().flat_map(|it| &it.identities);
+    let mut certificates = node.kube.facts.inputs.files.values().flat_map(|it| &it.identities);
     let is_needed = match odd.flag {
         ENCRYPTION => !odd.own.is_subset(&odd.theirs),
         _ => certificates.any(|it| it.is_issued_by(own) == Some(true)),

@@ -38,18 +38,18 @@ pub(super) fn as_it_last_ran(node: &Node<'_>, pod: Pod, path: &str) -> Option<Ho
         let verb = if text.lines().count() < own.lines().count() { "remove" } else { "indent" };
         (format!("{verb} the misplaced line {at} of {path}"), text.clone())
     } else {
-        let of_peers = host.peers().flat_map(|peer| &peer.kube.facts.manifests);
+        let of_peers = host.peers().flat_map(|peer| &peer.kube.facts.pods.manifests);
         let saved = host.archive().into_iter().flat_map(|archive| &archive.manifests);
         let copies = of_peers
             .chain(saved)
-            .chain(&node.kube.facts.manifests)
+            .chain(&node.kube.facts.pods.manifests)
             .filter_map(|it| it.spec.clone());
         let spec = last
             .spec
             .unmasked(copies.chain(corrections.iter().filter_map(|it| PodSpec::parse(it))))?;
         (format!("restore {path} from {}", last.origin), spec.manifest())
     };
-    let like = node.kube.facts.files.get(path).map(|file| file.permissions.clone());
+    let like = node.kube.facts.inputs.files.get(path).map(|file| file.permissions.clone());
     Some(writing(&host.name, what, path, text, like))
 }
 
@@ -78,7 +78,7 @@ pub(super) fn deduplicated(node: &Node<'_>, pod: Pod, all: &[&PodManifest]) -> O
 pub(super) fn parked<'a>(node: &Node<'a>, pod: Pod) -> Option<&'a PodManifest> {
     let facts = &node.kube.facts;
     (node.manifest_text(pod).is_none() && node.specs(pod).next().is_none()).then_some(())?;
-    let directory = facts.static_pod_path.as_ref()?.trim_end_matches('/');
+    let directory = facts.pods.static_pod_path.as_ref()?.trim_end_matches('/');
     let last = node.last_ran(pod);
     let ran_at = match last.as_ref().map(|last| last.origin) {
         Some(Origin::Mirror(at) | Origin::Record(at)) => at,
@@ -87,22 +87,23 @@ pub(super) fn parked<'a>(node: &Node<'a>, pod: Pod) -> Option<&'a PodManifest> {
     // Moving a file or directory sets its change time, but not its modification time.
     let was_moved = |path: &str| {
         facts
+            .pods
             .times
             .get(path)
             .is_some_and(|(changed, written)| changed > written && *changed >= ran_at)
     };
-    let changed = |path: &str| facts.times.get(path).map(|(changed, _)| *changed);
+    let changed = |path: &str| facts.pods.times.get(path).map(|(changed, _)| *changed);
     let is_parked = |it: &&PodManifest| {
         let has_run = last
             .as_ref()
             .zip(it.spec.as_ref())
             .is_none_or(|(last, it)| !last.is_latest() || last.spec.settings() == it.settings());
         (was_moved(&it.path) && has_run)
-            || (facts.manifests.is_empty() && was_moved(parent(&it.path)))
+            || (facts.pods.manifests.is_empty() && was_moved(parent(&it.path)))
             || changed(&it.path)
                 .zip(changed(directory))
                 .is_some_and(|(own, removed)| own >= removed)
     };
-    let named = facts.moved_manifests.iter().filter(|it| it.name == pod.name());
+    let named = facts.pods.moved_manifests.iter().filter(|it| it.name == pod.name());
     named.filter(is_parked).max_by_key(|it| changed(&it.path))
 }

@@ -61,7 +61,7 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
 pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) {
     let failing = cluster.ready_apis().find_map(|host| {
         let facts = &cluster.status.hosts.get(host)?.kube()?.facts;
-        let Some(DryRun::Failed(error)) = &facts.write else { return None };
+        let Some(DryRun::Failed(error)) = &facts.api.write else { return None };
         Some((
             host,
             api::webhook_in(facts, error)
@@ -102,7 +102,7 @@ fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
         Link::Role => Some(vec![fit::role(&node)?]),
         Link::AdminKubeconfig => {
             let (path, _) =
-                node.kube.facts.damaged.get_key_value(&node.kube.layout.admin_conf())?;
+                node.kube.facts.inputs.damaged.get_key_value(&node.kube.layout.admin_conf())?;
             Some(vec![files::restore(host, path)?])
         }
         _ => None,

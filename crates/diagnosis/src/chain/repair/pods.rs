@@ -30,13 +30,15 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
     let usual = node.manifest_path(pod)?;
     let repairs = match facts.manifests_of(pod.name()).collect::<Vec<_>>()[..] {
         // A manifest that exists in another place was moved there by a run, or the kubelet looks in the wrong one.
-        [] if !facts.manifests.iter().any(|it| it.path == usual) && exists(node, pod) => {
+        [] if !facts.pods.manifests.iter().any(|it| it.path == usual) && exists(node, pod) => {
             return None;
         }
         [] => vec![manifests::restored(node, pod)?],
         [only] => {
-            let lost: IndexSet<String> =
-                only.inputs_on_host().filter(|path| facts.damaged.contains_key(path)).collect();
+            let lost: IndexSet<String> = only
+                .inputs_on_host()
+                .filter(|path| facts.inputs.damaged.contains_key(path))
+                .collect();
             // A file that the pod never read is not lost: its path is mistyped, or it was never created.
             // A record cannot show that for a flag which was added since.
             let last = node.last_ran(pod).map(|last| (last.is_latest(), last.spec.summary()));
@@ -79,7 +81,7 @@ fn runs_in_vain(node: &Node<'_>, pod: Pod) -> bool {
 fn exists(node: &Node<'_>, pod: Pod) -> bool {
     let etcd = node.host.status.and_then(|status| status.etcd.as_ref());
     match pod {
-        Pod::Etcd => node.kube.facts.etcd_stopped || etcd.is_some_and(|etcd| etcd.enabled),
+        Pod::Etcd => node.kube.facts.pods.etcd_stopped || etcd.is_some_and(|etcd| etcd.enabled),
         _ => node.kube.manifests.contains_key(pod.name()),
     }
 }
@@ -100,7 +102,7 @@ pub(super) fn without_back_off(node: &Node<'_>, repairs: Vec<HostRepair>) -> Vec
     let facts = &node.kube.facts;
     let can_restart = node.kube.kubelet == Unit::Active
         && (node.object.is_some() || !node.host.cluster.lists_nodes())
-        && facts.kubelet.needs.iter().all(|path| !facts.damaged.contains_key(path));
+        && facts.kubelet.needs.iter().all(|path| !facts.inputs.damaged.contains_key(path));
     if can_restart { ending_back_off(node.host, repairs) } else { repairs }
 }
 
@@ -108,13 +110,16 @@ pub(super) fn without_back_off(node: &Node<'_>, repairs: Vec<HostRepair>) -> Vec
 /// years, so the host itself has to show two versions. etcd is never downgraded.
 fn rolled_back(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
     let facts = &node.kube.facts;
-    let saved =
-        facts.saved_manifests.iter().find(|it| it.name == own.name && it.image != own.image)?;
+    let saved = facts
+        .pods
+        .saved_manifests
+        .iter()
+        .find(|it| it.name == own.name && it.image != own.image)?;
     let last = node.last_ran(pod).map(|last| last.spec.image().to_owned());
     let mut others = Pod::ALL[1..].iter().flat_map(|pod| facts.manifests_of(pod.name()));
     let is_half_way = last.as_ref() != Some(&own.image)
         && (others.any(|it| it.tag() == saved.tag())
-            || (facts.upgrading && last.as_ref() == Some(&saved.image)));
+            || (facts.kubeadm.upgrading && last.as_ref() == Some(&saved.image)));
     let error = error(node, pod)?;
     let fails = lacks_image(facts, pod.name())
         || rejected_flag(&error).is_some_and(|flag| saved.flags.contains_key(flag))
@@ -159,7 +164,7 @@ fn image(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
 /// Whether the kubelet cannot get the image of a static pod.
 fn lacks_image(facts: &NodeFacts, pod: &str) -> bool {
     // The reason may be in the part of a long error that is left out.
-    let is_lacked = facts.manifests_of(pod).any(|it| facts.lacks_images.contains(&it.image));
+    let is_lacked = facts.manifests_of(pod).any(|it| facts.cri.lacks_images.contains(&it.image));
     not_started(facts, pod).is_some_and(|error| is_lacked || is_missing_image(error))
 }
 
@@ -185,7 +190,7 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
 
 /// Reverts the flags that make the process exit: to the values of a copy that worked, or else by removing the flag.
 fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
-    let error = node.kube.facts.exits.get(pod.name())?.error.as_deref()?;
+    let error = node.kube.facts.pods.exits.get(pod.name())?.error.as_deref()?;
     let model = changes::model(node, pod).filter(|model| model.manifest.image == own.image);
     let mut flags = model.as_ref().map_or_default(|model| model.reverting(own));
     flags.retain(|flag, value| {
@@ -252,10 +257,10 @@ pub fn lacks_programs(status: &ClusterStatus) -> bool {
     let mut members = status.hosts.values().filter_map(|host| host.etcd.as_ref());
     members.any(|etcd| etcd.tools.runs.is_some() && etcd.tools.etcd.is_none())
         || facts.any(|it| {
-            it.damaged.keys().any(|path| it.is_binary(path))
+            it.inputs.damaged.keys().any(|path| it.is_binary(path))
                 || it.runtime.helpers.iter().any(|path| !path.contains('/'))
-                || it.runtime_database.is_some()
-                || it.lacks_sandbox_image.is_some()
-                || it.manifests.iter().any(|pod| lacks_image(it, &pod.name))
+                || it.cri.runtime_database.is_some()
+                || it.cri.lacks_sandbox_image.is_some()
+                || it.pods.manifests.iter().any(|pod| lacks_image(it, &pod.name))
         })
 }

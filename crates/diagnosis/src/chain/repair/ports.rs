@@ -14,8 +14,9 @@ const ESSENTIAL: [&str; 6] = ["etcd", "kubelet.", "containerd", "crio", "docker"
 pub(super) fn name_listener<'a>(host: &Host<'a>, fault: &mut Fault) -> Option<&'a Listener> {
     let (address, port) = fault.socket?;
     let status = host.status?;
-    let of_etcd = status.etcd.iter().flat_map(|etcd| &etcd.facts.listeners);
-    let mut all = status.kube().into_iter().flat_map(|kube| &kube.facts.listeners).chain(of_etcd);
+    let of_etcd = status.etcd.iter().flat_map(|etcd| &etcd.facts.system.listeners);
+    let mut all =
+        status.kube().into_iter().flat_map(|kube| &kube.facts.system.listeners).chain(of_etcd);
     let listener =
         all.find(|it| it.port == port && it.address.zip(address).is_none_or(|(a, b)| a == b))?;
     let unit = listener.unit.as_ref().map_or_default(|unit| format!(" ({unit})"));

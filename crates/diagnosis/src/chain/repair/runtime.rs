@@ -29,7 +29,7 @@ pub(super) fn cleared(host: &Host<'_>, unit: &str) -> Option<HostRepair> {
 /// the database's path is the same on all hosts.
 pub(super) fn victims(host: &Host<'_>) -> Vec<(String, String)> {
     let mut all = Vec::new();
-    if host.facts().any(|it| it.has_containers) {
+    if host.facts().any(|it| it.cri.has_containers) {
         let why = "containers still run, and are stopped, etcd and the API server too. They start again only once their \
                    images are back, and their host ports may need a reboot";
         all.push((format!("containers/{}", host.name), why.to_owned()));
@@ -61,21 +61,21 @@ pub(super) fn images(node: &Node<'_>) -> Option<HostRepair> {
     let missing = Some(missing_images(node)).filter(|it| !it.is_empty())?;
     let has_one = |peer: &Peer<'_>| {
         let theirs = &peer.kube.facts;
-        let has_sandbox = facts.lacks_sandbox_image.as_ref().is_some_and(|image| {
+        let has_sandbox = facts.cri.lacks_sandbox_image.as_ref().is_some_and(|image| {
             names(theirs, image) || !(names(facts, image) || names(theirs, "pause:"))
         });
         let runs = |it: &PodManifest| {
-            missing.contains(&it.image) && !theirs.lacks_images.contains(&it.image)
+            missing.contains(&it.image) && !theirs.cri.lacks_images.contains(&it.image)
         };
         peer.kube.machine == node.kube.machine
-            && theirs.lacks_sandbox_image.is_none()
-            && (has_sandbox || theirs.manifests.iter().any(runs))
+            && theirs.cri.lacks_sandbox_image.is_none()
+            && (has_sandbox || theirs.pods.manifests.iter().any(runs))
     };
     let peers: Vec<_> =
         host.peers().filter(has_one).take(MOST_PEERS).map(|it| it.wanted.host.clone()).collect();
     // The kubelet asks for the pods' images only once it has the sandbox image. The step skips those that the host has.
-    let of_pods = facts.manifests.iter().map(|it| &it.image).filter(|it| !it.is_empty());
-    let images = facts.lacks_sandbox_image.iter().chain(of_pods).cloned().collect();
+    let of_pods = facts.pods.manifests.iter().map(|it| &it.image).filter(|it| !it.is_empty());
+    let images = facts.cri.lacks_sandbox_image.iter().chain(of_pods).cloned().collect();
     let what = format!("copy the missing images from {}", listed(&peers, "or"));
     let copy = (!peers.is_empty())
         .then(|| HostRepair::new(&host.name, what, RepairAction::Images { images, peers }));
@@ -86,7 +86,7 @@ pub(super) fn images(node: &Node<'_>) -> Option<HostRepair> {
 /// Whether the runtime's configuration has this text. Two that name no sandbox image have the default one.
 fn names(facts: &NodeFacts, text: &str) -> bool {
     let mut files =
-        facts.runtime.reads.iter().filter_map(|path| facts.files.get(path)?.text.as_ref());
+        facts.runtime.reads.iter().filter_map(|path| facts.inputs.files.get(path)?.text.as_ref());
     files.any(|it| it.contains(text))
 }
 

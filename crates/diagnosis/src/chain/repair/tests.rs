@@ -30,11 +30,11 @@ fn without(path: &str) -> Cluster {
     let cluster = whole().host("w1", |kube| {
         exits(kube, "no such file");
         needs(&mut kube.facts);
-        kube.facts.damaged.insert(path.to_owned(), MISSING.to_owned());
+        kube.facts.inputs.damaged.insert(path.to_owned(), MISSING.to_owned());
     });
     cluster.host("w2", |kube| {
         needs(&mut kube.facts);
-        kube.facts.changed.insert(path.to_owned(), 1);
+        kube.facts.inputs.changed.insert(path.to_owned(), 1);
     })
 }
 
@@ -60,13 +60,13 @@ fn a_kubelet_is_started_only_by_name_if_it_would_replace_a_load_balancer() {
     let consent = |written| {
         let cluster = whole().host("w1", |kube| {
             kube.kubelet = Unit::Inactive;
-            kube.facts.static_pod_path = Some("/etc/kubernetes/manifests".into());
-            kube.facts.manifests.push(PodManifest {
+            kube.facts.pods.static_pod_path = Some("/etc/kubernetes/manifests".into());
+            kube.facts.pods.manifests.push(PodManifest {
                 path: path.into(),
                 name: "kube-vip".into(),
                 ..PodManifest::default()
             });
-            kube.facts.changed.insert(path.into(), written);
+            kube.facts.inputs.changed.insert(path.into(), written);
             kube.processes.insert("kube-vip".into(), 1000);
         });
         planned(&cluster).remove(0).consent
@@ -130,7 +130,7 @@ fn a_unit_that_uses_the_same_port_on_another_address_is_not_stopped() {
     let is_stopped = |socket: &str| {
         let cluster = whole().host("w1", |kube| {
             exits(kube, "listen tcp 10.0.0.1:10250: bind: address already in use");
-            kube.facts.listeners = vec![listener(socket, Some("other.service"), "other")];
+            kube.facts.system.listeners = vec![listener(socket, Some("other.service"), "other")];
         });
         !planned(&cluster).is_empty()
     };
@@ -148,7 +148,7 @@ fn a_unit_that_uses_the_port_is_stopped_with_consent_unless_it_is_essential() {
         let cluster = whole().host("w1", |kube| {
             exits(kube, "listen tcp 0.0.0.0:10250: bind: address already in use");
             let other = listener("*:80", Some("nginx.service"), "nginx");
-            kube.facts.listeners = vec![other, listener("10.0.0.1:10250", unit, process)];
+            kube.facts.system.listeners = vec![other, listener("10.0.0.1:10250", unit, process)];
         });
         planned(&cluster).pop().map(|repair| repair.consent.unwrap())
     };
@@ -171,8 +171,8 @@ const CONFIG: &str = "/var/lib/kubelet/config.yaml";
 /// The kubelet has started at the time 100, and its configuration was last changed at `changed`.
 fn edited(kube: &mut KubeHost, changed: i64) {
     kube.facts.kubelet.needs.push(CONFIG.into());
-    (kube.facts.now, kube.facts.kubelet.started) = (1000, Some(100));
-    kube.facts.changed.insert(CONFIG.into(), changed);
+    (kube.facts.system.now, kube.facts.kubelet.started) = (1000, Some(100));
+    kube.facts.inputs.changed.insert(CONFIG.into(), changed);
 }
 
 #[test]
@@ -208,8 +208,8 @@ fn a_peer_vouches_only_for_an_encryption_configuration_that_it_has_read() {
     let path = "/etc/keys.yaml";
     let configured = |kube: &mut KubeHost| {
         kube.tools.insert("kubeadm".into(), String::new());
-        kube.facts.static_pod_path = Some("/manifests".into());
-        kube.facts.manifests = vec![PodManifest {
+        kube.facts.pods.static_pod_path = Some("/manifests".into());
+        kube.facts.pods.manifests = vec![PodManifest {
             name: "kube-apiserver".into(),
             flags: [("encryption-provider-config".into(), path.into())].into(),
             mounts: [("/etc".into(), Some("/etc".into()))].into(),
@@ -219,8 +219,8 @@ fn a_peer_vouches_only_for_an_encryption_configuration_that_it_has_read() {
     for (changed, consent) in [(1_600_000_000, None), (1_800_000_000, Some(path))] {
         let cluster = whole().host("c1", configured).host("c2", configured);
         let cluster = cluster
-            .host("c1", |kube| kube.facts.damaged = [(path.into(), MISSING.into())].into())
-            .host("c2", |kube| kube.facts.changed = [(path.into(), changed)].into());
+            .host("c1", |kube| kube.facts.inputs.damaged = [(path.into(), MISSING.into())].into())
+            .host("c2", |kube| kube.facts.inputs.changed = [(path.into(), changed)].into());
         assert_eq!(planned(&cluster)[0].consent.as_deref(), consent);
     }
 }

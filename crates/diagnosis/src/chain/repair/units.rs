@@ -27,7 +27,7 @@ struct Broken<'a> {
 pub(super) fn runtime(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     let ((unit, state), facts) = (node.kube.runtime.as_ref()?, &*node.kube.facts);
     let broken = Broken { host: node.host, facts, unit, state: *state, service: &facts.runtime };
-    let of_cri = || broken.with_directory(facts.cri_error.as_deref()?);
+    let of_cri = || broken.with_directory(facts.cri.error.as_deref()?);
     let cleared = || Some(vec![runtime::cleared(node.host, unit)?]);
     let of_unit = broken.repairs().or_else(of_cri).or_else(|| broken.start()).or_else(cleared);
     if of_unit.is_none() && *state == Unit::Active {
@@ -143,6 +143,7 @@ impl Broken<'_> {
             let end = format!("/{unit}.service");
             let emptied = self
                 .facts
+                .inputs
                 .damaged
                 .iter()
                 .find(|(path, damage)| path.ends_with(&end) && *damage == EMPTY);
@@ -188,7 +189,7 @@ impl Broken<'_> {
         let is_stopped = self.state == Unit::Inactive
             || (self.state == Unit::Failed && self.service.exit.is_none());
         let can_start =
-            self.service.needs.iter().all(|path| !self.facts.damaged.contains_key(path));
+            self.service.needs.iter().all(|path| !self.facts.inputs.damaged.contains_key(path));
         let (what, unit) = (format!("start {}", self.unit), self.unit.to_owned());
         (is_stopped && can_start)
             .then(|| vec![HostRepair::new(&self.host.name, what, RepairAction::Start { unit })])

@@ -93,13 +93,13 @@ impl Etcd {
 pub(super) fn hide(host: &Host, found: &mut EtcdHost) {
     let files = host.data.as_ref().map_or_default(|data| data.files);
     if files.is_database_torn || host.unread == Some(Fact::Database) {
-        (found.progress, found.stored_members) = (None, None);
+        (found.stored.progress, found.stored.members) = (None, None);
         if let DataContent::Present { revision, .. } = &mut found.data.content {
             *revision = None;
         }
     }
-    found.database_damaged = files.is_database_torn;
-    found.crash = files.is_log_torn.then(|| "panic: walpb: crc mismatch".to_owned());
+    found.stored.database_damaged = files.is_database_torn;
+    found.log.crash = files.is_log_torn.then(|| "panic: walpb: crc mismatch".to_owned());
     if let (Ok(view), Some(Fact::Members)) = (&mut found.own_view, host.unread) {
         view.members = None;
     }

@@ -5,6 +5,8 @@ use super::etcd::{Config, Data, Etcd, Host, Peer, Power, Process};
 use super::world::World;
 use rrecover_decisions::decide::unlisted_members;
 use rrecover_state::paths::Deployment;
+use rrecover_state::status::LogFacts;
+use rrecover_state::status::RunMarks;
 use rrecover_state::status::{
     ClusterStatus, DataContent, DataCopy, DataDir, EtcdConfig, EtcdHost, HostStatus, Leftover,
     LeftoverKind, Member, MemberView, PeerList, Progress, Reach, StoredMember, Tools, Unit,
@@ -73,7 +75,7 @@ fn status(etcd: &Etcd, sees_settings: bool) -> ClusterStatus {
         // Members that the inventory lacks are asked from the host of one that lists them.
         let listed = found.own_view.iter().flat_map(|own| own.members.iter().flatten());
         let others = listed.filter(|it| it.started()).map(|it| self::at(&it.name));
-        found.peer_views = others
+        found.peers.views = others
             .filter(|other| etcd.hosts[*other].omitted)
             .filter(|other| !host.partitioned && !etcd.hosts[*other].partitioned)
             .map(|other| (url(other, 2379), view(etcd, other)))
@@ -148,7 +150,7 @@ fn read_database(host: &Host, found: &mut EtcdHost) {
     let Some(data) = &host.data else { return };
     let Data { revision, index, term, .. } = *data;
     found.data.content = DataContent::Present { db_bytes: 1 << 20, revision: Some(revision) };
-    found.progress = Some(Progress { revision, index, term, removed: data.removed.clone() });
+    found.stored.progress = Some(Progress { revision, index, term, removed: data.removed.clone() });
     let stored = |peer: &Peer| StoredMember {
         peer_urls: vec![url(peer.host, 2380)],
         id: peer.id,
@@ -156,9 +158,9 @@ fn read_database(host: &Host, found: &mut EtcdHost) {
         learner: peer.learner,
         removed: false,
     };
-    found.stored_members = Some(data.members.iter().map(stored).collect());
+    found.stored.members = Some(data.members.iter().map(stored).collect());
     let waits = host.process == Process::Waiting;
-    found.peer_list = waits.then(|| PeerList { cluster_id: data.cluster, members: members(data) });
+    found.peers.list = waits.then(|| PeerList { cluster_id: data.cluster, members: members(data) });
 }
 
 /// All that is seen without asking a member.
@@ -185,7 +187,8 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         at: time,
         revision: (!data.files.is_database_torn).then_some(data.revision),
     };
-    let version = || Some(VERSION.to_owned());
+    let [etcd, etcdctl, etcdutl] = [VERSION; 3].map(|it| Some(it.to_owned()));
+    let tools = Tools { etcd, etcdctl, etcdutl, ..Tools::default() };
     EtcdHost {
         deployment: Some(Deployment::Host),
         unit,
@@ -205,21 +208,19 @@ fn files(host: &Host, at: usize) -> EtcdHost {
             free_bytes: 1 << 40,
             ..DataDir::default()
         },
-        tools: Tools {
-            etcd: version(),
-            etcdctl: version(),
-            etcdutl: version(),
-            ..Tools::default()
-        },
+        tools,
         has_ca_key: true,
-        log_signs: host.signs.clone(),
-        leftovers: host.aside.iter().map(left).collect(),
-        copies: host.aside.iter().zip(1..).filter(|_| host.data.is_none()).map(copy).collect(),
-        restored: host.restored.as_ref().map(|(record, _)| record.clone()),
-        recovered_by: host.joined_by.clone(),
-        undone_by: host.undone_by.clone(),
-        last_run: host.last_run.clone(),
         unsafe_settings: unsafe_settings(host),
+        log: LogFacts { signs: host.signs.clone(), ..LogFacts::default() },
+        marks: RunMarks {
+            leftovers: host.aside.iter().map(left).collect(),
+            copies: host.aside.iter().zip(1..).filter(|_| host.data.is_none()).map(copy).collect(),
+            restored: host.restored.as_ref().map(|(record, _)| record.clone()),
+            recovered_by: host.joined_by.clone(),
+            undone_by: host.undone_by.clone(),
+            last_run: host.last_run.clone(),
+            ..RunMarks::default()
+        },
         ..EtcdHost::default()
     }
 }

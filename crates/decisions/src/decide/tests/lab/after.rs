@@ -14,7 +14,7 @@ impl Lab {
                 let seen = self.status().hosts[name].etcd.clone().unwrap();
                 // What has crashed does so again.
                 let cured = |sign: &LogSign| *sign == LogSign::NoSpace && seen.data.free_bytes > 0;
-                if seen.log_signs.iter().all(cured) {
+                if seen.log.signs.iter().all(cured) {
                     self = self.renewed(name, |host| host.started = true);
                 }
             }
@@ -42,7 +42,8 @@ impl Lab {
         for host in &mut self.hosts {
             host.cluster = peer.cluster;
             if let Some(seen) = &mut host.status.etcd {
-                (seen.told_operator, seen.locked, seen.last_run) = (false, false, None);
+                (seen.marks.told_operator, seen.marks.locked, seen.marks.last_run) =
+                    (false, false, None);
                 if let Some(config) = &mut seen.config {
                     config.initial_cluster.clear();
                     "existing".clone_into(&mut config.initial_cluster_state);

@@ -83,7 +83,7 @@ impl Lab {
                 if other.name == host.name {
                     etcd.own_view = Ok(view.clone());
                 } else if other.etcd == Etcd::Running && host.etcd != Etcd::CutOff {
-                    etcd.peer_views.insert(client(other.number), Ok(view.clone()));
+                    etcd.peers.views.insert(client(other.number), Ok(view.clone()));
                 }
             }
         }
