@@ -2,7 +2,7 @@
 
 use crate::stories::from_packages;
 use rrecover_lab::Spec;
-use rrecover_lab::{Access, CaKeys, Choices, Endpoint, Topology};
+use rrecover_lab::{Access, CaKeys, Choices, Endpoint, HostTools, Topology};
 
 /// Where etcd runs. A stacked one has a member on each of so many control planes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,6 +48,7 @@ const INVENTORIES: [Inventory; 4] = [
     Inventory::WithoutWorkers,
 ];
 const ACCESS: [Access; 3] = [Access::Direct, Access::Bastion, Access::Proxy];
+const TOOLS: [HostTools; 3] = [HostTools::Debian, HostTools::Bash, HostTools::Uutils];
 
 /// One value of each choice.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,6 +58,7 @@ pub(super) struct Combination {
     pub(super) endpoint: Endpoint,
     pub(super) inventory: Inventory,
     pub(super) access: Access,
+    pub(super) tools: HostTools,
 }
 
 /// Takes the lowest digit of a number, in the base of the count of `values`, and returns that value.
@@ -67,7 +69,7 @@ fn take<T: Copy>(number: &mut usize, values: &[T]) -> T {
 }
 
 impl Combination {
-    /// Each digit of the seed selects one value, so 720 consecutive seeds are all combinations.
+    /// Each digit of the seed selects one value, so 2,160 consecutive seeds are all combinations.
     pub(super) fn of(mut seed: usize) -> Self {
         Self {
             etcd: take(&mut seed, &ETCD),
@@ -75,6 +77,7 @@ impl Combination {
             endpoint: take(&mut seed, &ENDPOINTS),
             inventory: take(&mut seed, &INVENTORIES),
             access: take(&mut seed, &ACCESS),
+            tools: take(&mut seed, &TOOLS),
         }
     }
 
@@ -93,7 +96,7 @@ impl Combination {
             Etcd::External(_) if self.endpoint == Endpoint::None => 1,
             Etcd::External(_) => 2,
         };
-        from_packages(control_planes, 1).with_choices(Choices {
+        Spec { host_tools: self.tools, ..from_packages(control_planes, 1) }.with_choices(Choices {
             topology: self.topology(),
             ca_keys: Some(if self.keys == Keys::OnAllHosts { CaKeys::All } else { CaKeys::First }),
             endpoint: Some(self.endpoint),
@@ -116,6 +119,7 @@ fn the_fixed_seeds_have_every_value_twice_and_every_etcd_with_two_endpoints() {
     twice(&INVENTORIES, |one| one.inventory);
     twice(&ACCESS, |one| one.access);
     let all: Vec<_> = super::SEEDS.iter().copied().map(Combination::of).collect();
+    assert!(TOOLS.iter().all(|tools| all.iter().any(|one| one.tools == *tools)));
     for one in &all {
         let differs =
             |other: &Combination| other.etcd == one.etcd && other.endpoint != one.endpoint;

@@ -39,8 +39,8 @@ macro_rules! weeks {
 }
 
 weeks!(
-    one_stacked_without_endpoint: 60,
-    one_stacked_with_kube_vip: 715,
+    one_stacked_without_endpoint: 1500,
+    one_stacked_with_kube_vip: 1435,
     three_stacked_with_kube_vip: 411,
     three_stacked_with_keepalived: 196,
     pods_with_load_balancer: 337,

@@ -12,7 +12,8 @@ if [ ! -d "$kept" ]; then
 	chmod 0700 "${directory%/*}" "$directory"
 	cd /
 	for one in "$(readlink -f "$certs")" "$config"/*.conf "$kubelet_cert_dir" /root/.kube/config; do
-		[ ! -e "$one" ] || cp -a --parents "$one" "$kept.new"
+		# Given an absolute path, uutils' cp would copy a directory onto itself.
+		[ ! -e "$one" ] || cp -a --parents "${one#/}" "$kept.new"
 	done
 	mv "$kept.new" "$kept"
 fi
