@@ -23,7 +23,7 @@ pub struct EtcdHost {
     #[serde(default)]
     pub deployment: Option<Deployment>,
     /// The detected distribution, unless it is Kubespray or kubeadm.
-    #[serde(default, alias = "profile")]
+    #[serde(default, rename = "profile")]
     pub distribution: Option<String>,
     /// The path of the static pod manifest; `None` if the kubelet does not run etcd.
     #[serde(default)]
