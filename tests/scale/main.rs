@@ -118,8 +118,8 @@ async fn each_of_many_nodes_is_diagnosed() {
     let answer = move |host: &str| {
         let api = if host == "healthy0" { &api } else { "" };
         format!(
-            "== user\n|0\n== units\n|kubelet active\n== certificates\n|kubeconfig /etc/kubernetes/kubelet.conf\n\
-             |server https://localhost:6443\n{api}== end\n"
+            "== user\n|0\n== units\n|Id=kubelet.service\n|LoadState=loaded\n|ActiveState=active\n\
+             == public /etc/kubernetes/kubelet.conf\n|server: https://localhost:6443\n{api}== end\n"
         )
     };
     let ran = Fleet::new(&hosts, Some(Arc::new(answer))).await.run(&["diagnose"]).await;

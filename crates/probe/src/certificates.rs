@@ -1,69 +1,137 @@
-//! Parses the certificates found on a host, for the probe and for the `kube_certificates` step.
+//! Finds and parses the certificates on a host, for the probe and for the `kube_certificates` step.
 
-use super::sections::{FrameError, Sections};
-use base64::Engine as _;
+use crate::collector::{Answers, Asked, Collector, all};
+use crate::files::decoded;
+use crate::node::processes::Clock;
+use crate::{LookError, ProbeLimits};
 use indexmap::IndexMap;
+use rrecover_ssh::{Connection, RunAs};
 use rrecover_state::kube::adapt::is_authority;
+use rrecover_state::kube::kubeconfig;
 use rrecover_state::kube::status::Certificate;
+use rrecover_state::layout::KubeLayout;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
+use std::collections::HashSet;
 use x509_cert::Certificate as X509;
 use x509_cert::der::Decode as _;
 use x509_cert::name::Name;
 
-/// Defines the shell function `certificates`. The script's header lists the variables that it needs.
-pub const CERTIFICATES: &str = include_str!("certificates.sh");
-
-/// Parses the output of a standalone script that prints the sections `certificates` and `end`.
-///
-/// # Errors
-/// The output is incomplete or contains unexpected lines.
-pub fn read_certificates(text: &str) -> Result<Vec<Certificate>, FrameError> {
-    Ok(read(Sections::parse(text)?.lines("certificates")).0)
+/// Says where a host's certificates are.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct CertificatePaths {
+    /// The directory of the kubeconfigs.
+    config: String,
+    /// The directory of Kubernetes' certificates. If it does not exist, `pki` in that of the kubeconfigs counts.
+    pub kubernetes: String,
+    etcd: String,
+    kubelet: String,
+    kubelet_kubeconfig: String,
+    /// Other files. A path may have wildcards.
+    pub more: Vec<String>,
 }
 
-/// Returns the certificates found in PEM files and kubeconfigs, and the path and server URL of each kubeconfig.
-pub(super) fn read(lines: &[&str]) -> (Vec<Certificate>, Vec<(String, String)>) {
-    let (mut found, mut servers) = (Vec::<Certificate>::new(), Vec::new());
-    let (mut path, mut has_key) = ("", false);
-    let mut written: IndexMap<&str, i64> = IndexMap::new();
-    let mut pem = String::new();
-    for line in lines {
-        if let Some(file) = line.strip_prefix("file ").or_else(|| line.strip_prefix("kubeconfig "))
-        {
-            (path, has_key) = (file, false);
-            pem.clear();
-        } else if *line == "key" {
-            has_key = true;
-        } else if let Some(path) = line.strip_prefix("other-key ") {
-            found.iter_mut().filter(|one| one.path == path).for_each(|one| one.has_key = false);
-        } else if let Some(time) = line.strip_prefix("written ") {
-            let time = time.split_once(' ').and_then(|(at, path)| Some((path, at.parse().ok()?)));
-            written.extend(time);
-        } else if let Some(server) = line.strip_prefix("server ") {
-            servers.push((path.to_owned(), server.trim_matches('"').to_owned()));
-        } else if let Some(data) = line.strip_prefix("data ") {
-            let bytes = base64::engine::general_purpose::STANDARD.decode(data.trim());
-            let text = bytes.ok().and_then(|bytes| String::from_utf8(bytes).ok());
-            found.extend(text.and_then(|text| certificate(path, &text)));
-        } else if !line.starts_with("path ") {
-            pem.push_str(line);
-            pem.push('\n');
-            if line.starts_with("-----END") {
-                let one = certificate(path, &pem);
-                found.extend(one.map(|one| Certificate { has_key, ..one }));
-            }
+impl CertificatePaths {
+    /// Returns those of a layout. `etcd` is the directory of the certificates of an etcd that is no static pod.
+    pub fn new(layout: &KubeLayout, etcd: &str) -> Self {
+        Self {
+            config: layout.config_dir.to_string(),
+            kubernetes: layout.kube_cert_dir.to_string(),
+            etcd: etcd.to_owned(),
+            kubelet: layout.kubelet_cert_dir.to_string(),
+            kubelet_kubeconfig: layout.kubelet_kubeconfig.to_string(),
+            more: Vec::new(),
         }
     }
-    for one in &mut found {
-        one.written = written.get(one.path.as_str()).copied().unwrap_or_default();
-    }
-    (found, servers)
 }
 
+/// Returns the certificates on a host, and the time by its clock in seconds since 1970.
+///
+/// # Errors
+/// The host did not answer.
+pub async fn certificates(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    paths: &CertificatePaths,
+) -> Result<(Vec<Certificate>, i64), LookError> {
+    let reader = |host: &Answers| {
+        let (found, clock) = (read(host, paths), Clock::read(host));
+        Ok((found?.0, clock?.now))
+    };
+    Collector::new(connection, run_as, &ProbeLimits::patient(), "").read(reader).await
+}
+
+/// Returns the certificates in PEM files and kubeconfigs, and the server URL of each of Kubernetes' kubeconfigs.
+pub(super) fn read(
+    host: &Answers,
+    paths: &CertificatePaths,
+) -> Asked<(Vec<Certificate>, IndexMap<String, String>)> {
+    let CertificatePaths { config, kubernetes, etcd, kubelet, kubelet_kubeconfig, more } = paths;
+    let below = |certs: &str| {
+        let files = [
+            format!("{certs}/*.crt"),
+            format!("{certs}/etcd/*.crt"),
+            format!("{etcd}/*.pem"),
+            format!("{kubelet}/*.crt"),
+            format!("{kubelet}/kubelet-client-current.pem"),
+            format!("{kubelet}/kubelet-server-current.pem"),
+            format!("{certs}/certificates/kubelet-client-current.pem"),
+        ];
+        let files = all(files.iter().chain(more).map(|it| in_files(host, it)));
+        let others = [format!("{config}/master/*.kubeconfig"), format!("{certs}/*.kubeconfig")];
+        let others = all(others.map(|it| in_kubeconfigs(host, &it)));
+        Ok([files?.concat(), others?.concat()].concat())
+    };
+    let (declared, usual) = (below(kubernetes), below(&format!("{config}/pki")));
+    let own = [&format!("{config}/*.conf"), kubelet_kubeconfig, "/root/.kube/config"];
+    let embedded = all(own.map(|it| in_kubeconfigs(host, it)));
+    let mut found =
+        [if host.passes("-d", kubernetes)? { declared } else { usual }?, embedded?.concat()]
+            .concat();
+    let mut seen = HashSet::new();
+    found.retain(|one| seen.insert((one.path.clone(), one.not_after)));
+    let kubeconfigs = all(own.map(|it| host.public_texts(it)))?.concat();
+    let server = |(path, text): &(&str, String)| {
+        Some(((*path).to_owned(), kubeconfig::values(text, "server").pop()?.to_owned()))
+    };
+    Ok((found, kubeconfigs.iter().filter_map(server).collect()))
+}
+
+/// Returns the first certificate of each file that matches, and whether its key is next to it.
+pub(super) fn in_files(host: &Answers, pattern: &str) -> Asked<Vec<Certificate>> {
+    let key_of = |path: &str| match path.strip_suffix(".crt") {
+        Some(stem) => format!("{stem}.key"),
+        None => format!("{}-key.pem", path.trim_end_matches(".pem")),
+    };
+    let (keys, statuses) = (host.passing("-f", &key_of(pattern)), host.statuses(pattern));
+    let texts = host.public_texts(pattern)?;
+    let (keys, statuses): (_, IndexMap<_, _>) = (keys?, statuses?.into_iter().collect());
+    let one = |(path, text): &(&str, String)| {
+        let (written, has_key) = (statuses.get(path)?.written, keys.contains(&&*key_of(path)));
+        Some(Certificate { written, has_key, ..certificate(path, text)? })
+    };
+    Ok(texts.iter().filter(|it| !it.0.ends_with("-key.pem")).filter_map(one).collect())
+}
+
+/// Returns the client certificates that each kubeconfig that matches embeds.
+fn in_kubeconfigs(host: &Answers, pattern: &str) -> Asked<Vec<Certificate>> {
+    let (texts, statuses) = (host.public_texts(pattern), host.statuses(pattern)?);
+    let mut found = Vec::new();
+    for (path, text) in texts? {
+        let written = statuses.iter().find(|it| it.0 == path).map_or(0, |it| it.1.written);
+        let embedded =
+            kubeconfig::values(&text, "client-certificate-data").into_iter().filter_map(decoded);
+        found.extend(
+            embedded.filter_map(|pem| Some(Certificate { written, ..certificate(path, &pem)? })),
+        );
+    }
+    Ok(found)
+}
+
+/// Parses the first certificate in `pem`, which is the content of the file at `path`.
 pub fn certificate(path: &str, pem: &str) -> Option<Certificate> {
-    // Parses only the first certificate. In a bundle, the CA certificate may follow it.
+    // In a bundle, the CA certificate may follow it.
     let one = X509::from_der(&CertificateDer::from_pem_slice(pem.as_bytes()).ok()?).ok()?;
     let body = one.tbs_certificate();
     let seconds = |time: &x509_cert::time::Time| {

@@ -1,10 +1,9 @@
 //! Describes the files of a host or a backup, and the containers that run, for comparison with what last ran.
 
-use super::exits::values;
-use super::sections::Sections;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
 use indexmap::IndexMap;
+use rrecover_state::kube::kubeconfig;
 use rrecover_state::kube::last_ran::{Container, File, Identity, digest};
 use rustls_pki_types::pem::{PemObject as _, SectionKind};
 use serde_json::Value;
@@ -13,37 +12,11 @@ use x509_cert::der::Decode as _;
 use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{AuthorityKeyIdentifier, SubjectAltName, SubjectKeyIdentifier};
 
-/// Parses the output of `describe_files` in `service.sh`.
-pub(super) fn read(sections: &Sections<'_>) -> IndexMap<String, File> {
-    let lines = sections.lines("described");
-    let digests: IndexMap<&str, &str> = values(lines, "sha256")
-        .filter_map(|it| it.split_once("  "))
-        .map(|(sum, path)| (path, sum))
-        .collect();
-    let file = |line: &str| {
-        let [written, mode, owner, group, path] = line.split(' ').collect::<Vec<_>>()[..] else {
-            return None;
-        };
-        let encoded = sections.lines(&format!("text {path}")).join("\n").replace("\\r|", "\r");
-        let file = File {
-            written: written.parse().ok()?,
-            permissions: [mode, owner, group].map(str::to_owned),
-            ..describe((*digests.get(path)?).to_owned(), &encoded)
-        };
-        Some((path.to_owned(), file))
-    };
-    values(lines, "file").filter_map(file).collect()
-}
-
 /// Describes a file with this SHA-256. `text` is its content, or only the public lines of it.
 pub fn describe(sha256: String, text: &str) -> File {
-    let field = |name: &str| {
-        let value = text.lines().find_map(|line| line.trim().strip_prefix(name));
-        value.map(|it| it.trim().trim_matches(['"', '\'']))
-    };
-    let server = field("clusters:").and(field("server:")).map(str::to_owned);
-    let embedded = field("client-certificate-data:")
-        .and_then(|it| String::from_utf8(STANDARD.decode(it).ok()?).ok());
+    let field = |name| kubeconfig::values(text, name).first().copied();
+    let server = field("clusters").and(field("server")).map(str::to_owned);
+    let embedded = field("client-certificate-data").and_then(decoded);
     let is_public = server.is_none() && !text.contains("PRIVATE KEY");
     File {
         text: [format!("{text}\n"), text.to_owned()]
@@ -59,6 +32,11 @@ pub fn describe(sha256: String, text: &str) -> File {
         server,
         ..File::default()
     }
+}
+
+/// Returns the text that a field of a kubeconfig embeds.
+pub(super) fn decoded(data: &str) -> Option<String> {
+    String::from_utf8(STANDARD.decode(data).ok()?).ok()
 }
 
 /// Parses a PEM block that has a public key or a certificate.
@@ -103,22 +81,15 @@ pub(super) fn token_keys(jwks: &str) -> Vec<String> {
         .collect()
 }
 
-/// Parses the OCI configuration of each running static pod's container.
-pub(super) fn containers(sections: &Sections<'_>) -> IndexMap<String, Container> {
-    let container = |(name, lines): (&str, &[&str])| {
-        let pod = name.strip_prefix("running ")?.to_owned();
-        let spec: Value = serde_json::from_str(&lines.concat()).ok()?;
-        let list = |name: &str| serde_json::from_value(spec["process"][name].clone()).ok();
-        let path = |value: &Value| Some(value.as_str()?.trim_end_matches('/').to_owned());
-        let mounts = spec["mounts"].as_array()?.iter();
-        let mounts: IndexMap<_, _> = mounts
-            .filter_map(|it| Some((path(&it["destination"])?, path(&it["source"])?)))
-            .collect();
-        let uid = mounts
-            .values()
-            .find_map(|it| it.strip_suffix("/etc-hosts")?.rsplit('/').next())
-            .map(str::to_owned);
-        Some((pod, Container { uid, arguments: list("args")?, environment: list("env")?, mounts }))
-    };
-    sections.all().filter_map(container).collect()
+/// Parses the OCI configuration of a container.
+pub(super) fn container(configuration: &str) -> Option<Container> {
+    let spec: Value = serde_json::from_str(configuration).ok()?;
+    let list = |name: &str| serde_json::from_value(spec["process"][name].clone()).ok();
+    let path = |value: &Value| Some(value.as_str()?.trim_end_matches('/').to_owned());
+    let mounts = spec["mounts"].as_array()?.iter();
+    let mounts: IndexMap<_, _> =
+        mounts.filter_map(|it| Some((path(&it["destination"])?, path(&it["source"])?))).collect();
+    let uid = mounts.values().find_map(|it| it.strip_suffix("/etc-hosts")?.rsplit('/').next());
+    let uid = uid.map(str::to_owned);
+    Some(Container { uid, arguments: list("args")?, environment: list("env")?, mounts })
 }

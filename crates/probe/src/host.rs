@@ -1,10 +1,11 @@
 //! Probes etcd on one host: finds etcd's unit and paths (the layout), then runs one script that inspects them.
 
-use super::certificates::{self, CERTIFICATES};
+use super::collector::Collector;
+use super::crash::ETCD_EXIT;
 use super::credentials::Credentials;
-use super::exits::{self, ETCD_EXIT, EXITS};
+use super::etcd_files::{EtcdFiles, Inspected};
 use super::layout::configuration;
-use super::node::{self, SERVICE};
+use super::node::system::file_system;
 use super::sections::{FrameError, Sections};
 use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, peer_port, script};
 use crate::etcd_json::snapshot_status;
@@ -64,6 +65,8 @@ pub enum LookError {
     /// The probe timed out. Holds the names of the unfinished sections.
     #[error("{}", super::too_slow(.0))]
     Unanswered(Vec<String>),
+    #[error("the host's files still refer to others after {0} round trips")]
+    Endless(usize),
 }
 
 impl From<LookError> for rrecover_playbook::modules::ModuleError {
@@ -85,11 +88,12 @@ pub(super) async fn look(
     let declared = &target.paths;
     if !target.etcd {
         let answer = script::run(connection, run_as, WITHOUT_ETCD.to_owned(), limits).await?;
-        let look = read(&answer.text, &declared.data_dir, answer.our_ms)?;
+        let look = read(&answer.text, &declared.data_dir, answer.our_ms, Inspected::default())?;
         return Ok(Look { unanswered: answer.unanswered, ..look });
     }
     // If reading the layout times out, the member can still be queried with the inventory's values.
-    let (layout, late) = match configuration(connection, run_as.clone(), declared, limits).await {
+    let (layout, mut late) = match configuration(connection, run_as.clone(), declared, limits).await
+    {
         Ok(configuration) => (Layout::of(&configuration, declared), Vec::new()),
         Err(LookError::Unanswered(late)) => (Layout::declared(declared), late),
         Err(error) => return Err(error),
@@ -104,18 +108,35 @@ pub(super) async fn look(
             ("report", SalvageMarks::REPORT),
         ]),
         &left_places(),
-        CERTIFICATES,
         CANDIDATES,
-        EXITS,
         ETCD_EXIT,
-        SERVICE,
         &super::server_layout(),
         SCRIPT,
     ];
-    let answer = script::run(connection, run_as, script.concat(), limits).await?;
-    let mut look = read(&answer.text, &layout.data_dir, answer.our_ms)?;
+    let mut collector = Collector::new(connection, run_as.clone(), limits, &declared.bin_dir);
+    let expected = EtcdFiles::expected(&layout, declared);
+    let (answer, early) = tokio::join!(
+        script::run(connection, run_as, script.concat(), limits),
+        collector.read(|host| expected.inspect(host))
+    );
+    let answer = answer?;
+    late.extend(answer.unanswered);
+    let files = EtcdFiles::found(&Sections::parse(&answer.text)?, &layout);
+    let inspected = match early {
+        Ok(_) if late.is_empty() => collector.read(|host| files.inspect(host)).await,
+        early => early,
+    };
+    let inspected = inspected.or_else(|error| {
+        late.extend(match error {
+            LookError::Unanswered(sections) => sections,
+            LookError::Transport(TransportError::Deadline { .. }) => vec!["files".to_owned()],
+            other => return Err(other),
+        });
+        Ok(Inspected::default())
+    })?;
+    let mut look = read(&answer.text, &layout.data_dir, answer.our_ms, inspected)?;
     look.etcd.layout = Some(Box::new(Layout { ca_key: look.ca_key.take(), ..layout }));
-    Ok(Look { unanswered: [late, answer.unanswered].concat(), ..look })
+    Ok(Look { unanswered: late, ..look })
 }
 
 /// Returns shell functions that print the paths where earlier runs may have left data. They cover paths both next to
@@ -129,7 +150,12 @@ fn left_places() -> String {
 }
 
 /// Parses the output of `host.sh`. `our_ms` is this machine's time midway between the first and last output line.
-pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
+pub(super) fn read(
+    text: &str,
+    data_dir: &str,
+    our_ms: i64,
+    inspected: Inspected,
+) -> Result<Look, LookError> {
     let sections = Sections::parse(text)?;
     let user = sections.lines("user").first().copied().unwrap_or("unknown");
     if user != "0" {
@@ -137,7 +163,7 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
     }
     let (unit, enabled) = unit(sections.lines("unit"));
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
-    let (crash, database_damaged, log_signs) = failure(&sections);
+    let (crash, database_damaged, log_signs) = failure(&sections, inspected.crash);
     let data = data(sections.lines("data"), revision(&sections), data_dir);
     let is_usable = matches!(data.content, DataContent::Present { .. })
         && !database_damaged
@@ -152,17 +178,17 @@ pub(super) fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, Look
         unit,
         enabled,
         running_for: running_for(sections.lines("unit")),
-        facts: Box::new(node::read(&sections, &IndexMap::new())),
+        facts: inspected.facts,
         config: settings.as_ref().map(|settings| config(settings, &sections)),
         data,
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
-        certificates: certificates::read(sections.lines("certificates")).0,
+        certificates: inspected.certificates,
         unsafe_settings: history::unsafe_settings(&sections),
         log: LogFacts {
             crash,
             signs: log_signs,
-            served_other_data: sections.get("served_other_data").is_some(),
+            served_other_data: inspected.served_other_data,
             slow_disk: log::slow_disk(&sections.lines("slow").concat()),
         },
         stored: StoredFacts { database_damaged, ..StoredFacts::default() },
@@ -211,8 +237,8 @@ fn clock_offset_ms(sections: &Sections<'_>, our_ms: i64) -> Option<i64> {
 }
 
 /// Returns the error with which etcd exited, whether its database is damaged, and the known failures in its log.
-fn failure(sections: &Sections<'_>) -> (Option<String>, bool, Vec<LogSign>) {
-    let (crash, log) = (exits::crash(sections.lines("crash")), sections.lines("log"));
+fn failure(sections: &Sections<'_>, crash: Option<String>) -> (Option<String>, bool, Vec<LogSign>) {
+    let log = sections.lines("log");
     let is_panic =
         crash.as_ref().is_some_and(|it| it.starts_with("panic: ") || it.contains(": fault"));
     let damaged = sections.get("damaged").is_some() || (is_panic && log::panics_in_database(log));
@@ -314,7 +340,8 @@ fn recovered_by(lines: &[&str]) -> Option<String> {
 fn data(lines: &[&str], revision: Option<i64>, path: &str) -> DataDir {
     let value = |name: &str| lines.iter().find_map(|line| line.strip_prefix(name));
     let mount = mount(lines, value("real ").unwrap_or(path));
-    let (size_bytes, free_bytes) = value("df ").and_then(space).unwrap_or_default();
+    let (size_bytes, free_bytes) =
+        value("df ").and_then(file_system).map_or_default(|it| (it.size_bytes, it.free_bytes));
     DataDir {
         path: path.to_owned(),
         target: value("link ").map(str::to_owned),
@@ -370,17 +397,6 @@ fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
         })
         .filter(|mount| path.starts_with(mount.point))
         .max_by_key(|mount| mount.point.len())
-}
-
-/// Returns the total and free bytes from a line of `df -Pk`. Columns are counted back from the one with `%`, because a
-/// file system's name may contain spaces.
-fn space(line: &str) -> Option<(u64, u64)> {
-    let columns: Vec<_> = line.split_whitespace().collect();
-    let used = columns.iter().position(|column| column.ends_with('%'))?;
-    let bytes = |before: usize| {
-        columns.get(used.checked_sub(before)?)?.parse::<u64>().ok()?.checked_mul(1024)
-    };
-    Some((bytes(3)?, bytes(1)?))
 }
 
 /// Parses the directories that earlier runs left (`KIND SECONDS PATH`), oldest first. Each path ends with a run ID.

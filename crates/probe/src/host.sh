@@ -1,14 +1,14 @@
 # shellcheck shell=sh
 # Probes etcd on this host and writes nothing, not even a temporary file. Runs after script.sh, on_host.sh,
-# certificates.sh, candidates.sh, exits.sh, etcd_exit.sh, service.sh and server_layout.sh.
+# candidates.sh, etcd_exit.sh and server_layout.sh.
 # `data` is set, and left_rrecover and left_new print where runs may have left data.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is incomplete.
 : inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${binary-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
-: inputs "${active_state-} ${etcd_image-}"
+: inputs "${unit-} ${wal_dir-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
+: inputs "${etcd_image-}"
 
 # Prints a small file. A final newline gives an empty last line.
 file() {
@@ -261,24 +261,6 @@ for found in $(settings 2>/dev/null | tr -d "\"'\r " | sed -n 's/^ETCD_\([A-Z_]*
 	esac
 done
 
-# What may keep a systemd unit from starting, or from serving.
-if [ "${deployment:-host}$pod$profile" = host ]; then
-	read -r uptime _ </proc/uptime
-	host_facts "${uptime%%.*}"
-	section etcd_unit
-	unit_files "$unit"
-	# shellcheck disable=SC2046 # paths without spaces
-	[ -n "$image" ] || [ -z "$binary" ] || uses needs $(settings 2>/dev/null | grep '^ETCD_[A-Z_]*_FILE=' | paths)
-	inspect_files
-	[ "$active_state" = active ] || listeners
-	# Whether etcd served clients on this host before its present data was created.
-	born=$(stat -c %W "$data/member" 2>/dev/null)
-	if [ "${born:-0}" -gt 0 ] && timeout 1 journalctl -q -u "$unit" -U "@$born" -n 1 -o cat \
-		-g 'ready to serve client requests' 2>/dev/null | grep -q .; then
-		section served_other_data
-	fi
-fi
-
 if [ -n "$configured" ] && [ -s "${peer_ca:-$ca}" ]; then
 	ca_certificate=${peer_ca:-$ca}
 	ca_key=$(ca_key_of "$ca_certificate")
@@ -292,12 +274,7 @@ if [ -s "$ca_key" ] && { ! command -v openssl ||
 fi
 
 section certificates
-set -- "$own"
-[ "$peer_certificate" = "$own" ] || set -- "$@" "$peer_certificate"
-set -- "$@" "$ca"
-[ "$peer_ca" = "$ca" ] || set -- "$@" "$peer_ca"
-certificate "$@"
-stat -L -c '|written %Y %n' -- "$@" 2>/dev/null
+printf '|%s\n' "$own" "$peer_certificate" "$ca" "$peer_ca"
 
 if [ -s "$peer_ca" ] && [ -s "$peer_certificate" ] && [ -s "$peer_key" ]; then
 	credentials peer "$peer_ca" "$peer_certificate" "$peer_key"

@@ -1,20 +1,16 @@
 //! Reads the layout of Kubernetes on a host.
 
+use super::ProbeLimits;
 use super::host::LookError;
-use super::layout::MOST_ROUND_TRIPS;
-use super::sections::Sections;
-use super::{ProbeLimits, script};
-use indexmap::IndexSet;
-use rrecover_shell::{PREAMBLE, variables};
+use crate::collector::{Answers, Asked, Collector, Pending, all};
+use crate::node::{processes, system};
+use indexmap::IndexMap;
 use rrecover_ssh::{Connection, RunAs};
 use rrecover_state::kube::interface::Interface;
 use rrecover_state::layout::{KubeLayout, Sources};
-use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
-/// The paths of the files and of the kubeconfigs that each host's layout last depended on. Asking for them at once
-/// makes the next reading a single exchange.
-static PATHS: Mutex<BTreeMap<String, [IndexSet<String>; 2]>> = Mutex::new(BTreeMap::new());
+/// The units of the kubelet, and of what may serve it as a container runtime.
+const UNITS: [&str; 6] = ["kubelet", "containerd", "crio", "docker", "cri-docker", "cri-dockerd"];
 
 /// Completes the `declared` layout from the host. Changes nothing.
 ///
@@ -26,52 +22,67 @@ pub async fn kube_layout(
     declared: &KubeLayout,
     limits: &ProbeLimits,
 ) -> Result<Box<KubeLayout>, LookError> {
-    let read = |sections: &Sections<'_>| declared.read(&sources(sections));
-    let (mut layout, mut asked) = read(&Sections::default());
-    let paths = || PATHS.lock().unwrap_or_else(PoisonError::into_inner);
-    let [files, kubeconfigs] = paths().get(connection.host()).cloned().unwrap_or_default();
-    asked.files.extend(files);
-    asked.kubeconfigs.extend(kubeconfigs);
-    for _ in 0..MOST_ROUND_TRIPS {
-        let [files, kubeconfigs] =
-            [&asked.files, &asked.kubeconfigs].map(|it| Vec::from_iter(it.clone()).join("\n"));
-        let lists = variables(&[("files", &files), ("kubeconfigs", &kubeconfigs)]);
-        let text = script::prelude(limits) + &lists + PREAMBLE + include_str!("kube_layout.sh");
-        let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
-        let needed;
-        (layout, needed) = read(&Sections::parse(&answer)?);
-        if needed.files.is_subset(&asked.files) && needed.kubeconfigs.is_subset(&asked.kubeconfigs)
-        {
-            paths().insert(connection.host().to_owned(), [needed.files, needed.kubeconfigs]);
-            break;
-        }
-        asked.files.extend(needed.files);
-        asked.kubeconfigs.extend(needed.kubeconfigs);
-    }
-    Ok(layout)
+    let reader = |host: &Answers| {
+        host.as_last_time("kubernetes", || read(host, declared).map_err(|_| Pending))
+    };
+    Collector::new(connection, run_as, limits, "").read(reader).await
 }
 
-fn sources(sections: &Sections<'_>) -> Sources {
-    let owned = |lines: &[&str]| lines.iter().map(ToString::to_string).collect();
-    let named = |prefix| {
-        sections
-            .all()
-            .filter_map(move |(name, lines)| Some((name.strip_prefix(prefix)?.to_owned(), lines)))
-    };
-    let loaded = sections.services().filter(|(_, it)| !it.contains(&"LoadState=not-found"));
-    let texts = |kind| {
-        named(kind)
-            .map(|(path, lines)| (path, lines.iter().flat_map(|it| [it, "\n"]).collect()))
+/// Returns the layout. While answers are pending, the error is the layout that the others suggest.
+pub(super) fn read(
+    host: &Answers,
+    declared: &KubeLayout,
+) -> Result<Box<KubeLayout>, Box<KubeLayout>> {
+    let (units, addresses, hostname) =
+        (all(UNITS.map(|it| host.unit(it))), system::addresses(host), system::hostname(host));
+    let loaded = || units.iter().flatten().filter(|it| it.exists());
+    let environment = all(loaded().flat_map(|it| it.environment_files()).map(|it| host.text(it.0)));
+    let processes = command_lines(host, &loaded().filter_map(|it| it.pid()).collect::<Vec<_>>());
+    let global = addresses.unwrap_or_default().iter().filter(|it| it.contains(" scope global"));
+    // As every other reader of these files, the layout does not see a carriage return.
+    let [files, kubeconfigs] = host.fetched_texts().map(|texts| {
+        texts
+            .into_iter()
+            .map(|(path, text)| (path.to_owned(), text.replace("\r\n", "\n")))
             .collect()
-    };
-    let addresses = sections.lines("addresses").iter();
-    Sources {
-        hostname: sections.lines("hostname").concat(),
-        interfaces: addresses.filter_map(|it| Interface::parse(it)).collect(),
-        units: loaded.map(|(name, lines)| (name.to_owned(), owned(lines))).collect(),
-        processes: named("process ").map(|(name, lines)| (name, owned(lines))).collect(),
-        files: texts("file "),
-        kubeconfigs: texts("kubeconfig "),
+    });
+    let (layout, needed) = declared.read(&Sources {
+        hostname: hostname.unwrap_or_default().to_owned(),
+        interfaces: global.filter_map(|it| Interface::parse(it)).collect(),
+        units: loaded()
+            .filter_map(|it| Some((it.name()?.to_owned(), it.lines().to_vec())))
+            .collect(),
+        processes: processes.clone().unwrap_or_default(),
+        files,
+        kubeconfigs,
         manifest: super::manifest,
+    });
+    let files = all(needed.files.iter().map(|it| host.texts(it)));
+    let kubeconfigs = all(needed.kubeconfigs.iter().map(|it| host.public_text(it)));
+    match units
+        .and(addresses)
+        .and(hostname)
+        .and(environment)
+        .and(processes)
+        .and(files)
+        .and(kubeconfigs)
+    {
+        Ok(_) => Ok(layout),
+        Err(Pending) => Err(layout),
     }
+}
+
+/// Returns the command lines of the API server and of the units' main processes, by the name of the process.
+fn command_lines(host: &Answers, mains: &[u32]) -> Asked<IndexMap<String, Vec<String>>> {
+    let is_server = |name: &str| name == "kube-apiserver";
+    let wanted = processes::names(host)?
+        .into_iter()
+        .filter(|(pid, name)| is_server(name) || mains.contains(pid));
+    let found = all(wanted.map(|(pid, name)| {
+        let words = processes::command_line(host, pid);
+        let is_foreign = is_server(name) && processes::is_isolated(host, pid)?;
+        let words = words?;
+        Ok((!is_foreign).then(|| (name.to_owned(), words)))
+    }))?;
+    Ok(found.into_iter().flatten().collect())
 }

@@ -1,25 +1,41 @@
-//! Tests the parsing of `kube.sh` output, with samples from lab hosts.
+//! Tests the probe of Kubernetes on stand-ins in a directory, and the parsing of `kube.sh` output.
 
+use super::collector::tests::Directory;
 use super::kube::look;
 use super::objects::{NODES, SYSTEM};
 use super::sections::Sections;
 use rrecover_ssh::LocalConnection;
-use rrecover_state::kube::facts::NodeFacts;
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::kube::status::KubeHost;
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::paths::EtcdPaths;
 use rrecover_state::status::Unit;
 use serde_json::json;
-use std::time::Duration;
 
 const SERVER: &str = "{kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [
     {image: 'kube-apiserver:v1.20.2@sha256:0', args: [--etcd-servers, 'https://a:2379,https://b:2379']}]}}";
 
-fn read(text: &str) -> KubeHost {
-    let mut layout = KubeLayout::usual();
-    layout.pods.push(super::manifest("/api.json", SERVER));
-    super::kube::read(&Sections::parse(text).unwrap(), layout)
+/// Probes a directory that stands in for `/etc/kubernetes` and for the directory of binaries.
+async fn probe(place: &Directory) -> KubeHost {
+    let (config_dir, manifest_dir, cert_dir) =
+        (place.root().to_owned(), place.path("manifests"), place.path("pki"));
+    let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
+    let etcd = EtcdPaths { bin_dir: place.root().to_owned(), ..EtcdPaths::default() };
+    let here = LocalConnection::new(place.root());
+    look(&here, None, (&kube, &etcd), &[], &super::ProbeLimits::patient()).await.unwrap()
+}
+
+/// Returns a host without Kubernetes, to which `text` is added as the output of `kube.sh`.
+async fn read_with(text: &str, change: impl FnOnce(&mut KubeLayout)) -> KubeHost {
+    let place = Directory::with(&[]);
+    place.tool("systemctl", "");
+    let mut host = probe(&place).await;
+    change(&mut host.layout);
+    super::kube_answers::add(host, &Sections::parse(text).unwrap(), "")
+}
+
+async fn read(text: &str) -> KubeHost {
+    read_with(text, |_| ()).await
 }
 
 /// The sections with the cluster's UID and nodes.
@@ -35,55 +51,61 @@ fn objects() -> String {
     )
 }
 
+/// Shows an active kubelet and containerd, and no other unit.
+const SYSTEMCTL: &str = r#"[ "$1" = show ] && shift 3 && for unit; do
+    case $unit in kubelet | containerd) load=loaded ;; *) load=not-found ;; esac
+    printf '%s\n' "Id=$unit.service" LoadState=$load ActiveState=active "ExecStart={ path=${0%/*}/$unit ; }" ''
+done"#;
+
 #[cfg(feature = "test-hosts")]
-#[test]
-fn a_control_plane_is_read_whole() {
+#[tokio::test]
+async fn a_control_plane_is_read_whole() {
     let certificate = std::process::Command::new("openssl")
         .args(["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "/dev/null"])
         .args(["-subj", "/O=system:nodes/CN=system:node:node1", "-days", "30"])
         .output()
         .unwrap();
-    let pem = String::from_utf8(certificate.stdout).unwrap();
-    let pem: String = pem.lines().flat_map(|line| ["|", line, "\n"]).collect();
+    let place = Directory::with(&[
+        // A file that ends in the middle of a line hides no other.
+        ("pki/a.crt", "-----BEGIN CERTIFICATE-----\nMIIC"),
+        ("pki/b.crt", &String::from_utf8(certificate.stdout).unwrap()),
+        ("pki/b.key", ""),
+        ("kubelet.conf", "    server: https://localhost:6443"),
+        ("manifests/kube-apiserver.yaml", SERVER),
+        ("containerd", "no program"),
+    ]);
+    place.tool("systemctl", SYSTEMCTL);
+    place.tool("kubelet", "echo Kubernetes v1.20.2");
+    place.tool("ctr", "");
+    let host = probe(&place).await;
+    assert_eq!(host.node.as_deref(), Some("node1"));
+    assert_eq!((host.machine.as_str(), host.kubelet), (std::env::consts::ARCH, Unit::Active));
+    assert_eq!(host.runtime, Some(("containerd".to_owned(), Unit::Active)));
+    assert_eq!((&*host.tools["kubelet"], &*host.api_server_version), ("1.20.2", "1.20.2"));
+    assert!(host.runtime_clients.contains(&"ctr".to_owned()));
+    assert_eq!(host.disks[0].mount, "/");
+    assert_eq!(host.manifests["kube-apiserver"].etcd_servers.len(), 2);
+    let one = &host.certificates[0];
+    assert_eq!((&one.path, one.has_key), (&place.path("pki/b.crt"), true));
+    assert_eq!(one.not_after - one.not_before, 30 * 24 * 3600);
+    assert!((one.not_before..=host.facts.system.now).contains(&one.written));
+    assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
+    let damaged = &host.facts.inputs.damaged;
+    assert_eq!(damaged[&place.path("containerd")], "is not a program");
+    assert_eq!(damaged[&place.path("admin.conf")], "is missing");
+    assert!(host.facts.has_intact(&place.path("kubelet")));
+}
+
+#[tokio::test]
+async fn the_answers_of_the_api_server_and_the_backends_of_a_proxy_are_read() {
     let text = format!(
-        "== machine\n|x86_64\n\
-         == units\n|kubelet active\n|containerd active\n|crio absent\n|docker absent\n\
-         == tools\n|kubelet 1.20.2\n|kubeadm 1.20.2\n|kubectl \n|ctr \n\
-         == disks\n|/dev/vda 264129536 12000000 84000000 13% /\t/dev/vda 100 10 90 10% /\n\
-         |/dev/vda 264129536 12000000 84000000 13% /\t/dev/vda 100 10 90 10% /\n\
-         |tmpfs 1024 1024 0 100% /var/lib/my disk\ttmpfs 100 100 0 - /var/lib/my disk\n\
-         == processes\n|kubelet 1700000000\n|kube-apiserver 1700000009\n|kube-apiserver 1700000005\n\
-         == logs\n|kube-apiserver 3\n|-T stderr F one\n|-T stderr F two\n|kube-scheduler 0\n\
-         == certificates\n|file /var/lib/kubelet/pki/kubelet-client-current.pem\n{pem}\
-         |kubeconfig /etc/kubernetes/kubelet.conf\n|server https://localhost:6443\n\
-         |path /var/lib/kubelet/pki/kubelet-client-current.pem\n\
-         |written 1700000001 /var/lib/kubelet/pki/kubelet-client-current.pem\n\
-         == proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443\n\
+        "== proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443\n\
          == api\n|0\n|[+]ping ok\n|[-]etcd failed: reason withheld\n|readyz check failed\n\
          {}\
          == csrs\n|listed\n|pending\n|\n== end\n",
         objects()
     );
-    let host = read(&text);
-    assert_eq!(host.node.as_deref(), Some("node1"));
-    assert_eq!((host.machine.as_str(), host.kubelet), ("x86_64", Unit::Active));
-    assert_eq!(host.runtime, Some(("containerd".to_owned(), Unit::Active)));
-    assert_eq!(host.tools["kubelet"], "1.20.2");
-    assert_eq!(host.runtime_clients, ["ctr"]);
-    let disks: Vec<_> =
-        host.disks.iter().map(|disk| (disk.mount.as_str(), disk.free_bytes)).collect();
-    assert_eq!(disks, [("/", 84_000_000 * 1024), ("/var/lib/my disk", 0)]);
-    assert_eq!(host.disks[0].inodes_used_percent, Some(10));
-    assert_eq!(host.disks[1].inodes_used_percent, None);
-    assert_eq!(host.manifests["kube-apiserver"].etcd_servers.len(), 2);
-    assert_eq!(host.logs["kube-apiserver"].restarts, 3);
-    assert_eq!(host.logs["kube-apiserver"].tail, ["T stderr F one", "T stderr F two"]);
-    assert_eq!(host.certificates.len(), 1);
-    let one = &host.certificates[0];
-    assert_eq!((one.not_after - one.not_before, one.written), (30 * 24 * 3600, 1_700_000_001));
-    assert_eq!(host.processes["kube-apiserver"], 1_700_000_005);
-    assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
-    assert_eq!(host.kubeconfigs["/etc/kubernetes/kubelet.conf"], "https://localhost:6443");
+    let host = read(&text).await;
     assert_eq!(host.proxy_upstreams.unwrap(), ["10.0.0.1:6443", "10.0.0.2:6443"]);
     let api = host.api.unwrap().unwrap();
     assert_eq!(api.failing, ["etcd"]);
@@ -94,88 +116,55 @@ fn a_control_plane_is_read_whole() {
     assert!(nodes[0].control_plane && !nodes[0].unschedulable);
     assert!(!nodes[1].control_plane && nodes[1].unschedulable);
     assert_eq!(nodes[1].addresses, ["10.0.0.2"]);
+    assert_eq!(nodes[0].kubelet_version, "v1.19.1");
 }
 
-#[test]
-fn versions_are_read() {
-    let host = read(&format!("== units\n== api\n|0\n|[+]ping ok\n{}== end\n", objects()));
-    let nodes = host.api.unwrap().unwrap().nodes.unwrap();
-    assert_eq!((&*host.api_server_version, &*nodes[0].kubelet_version), ("1.20.2", "v1.19.1"));
-}
-
-#[test]
-fn kube_vip_can_hold_its_address_only_if_it_runs_or_waits_for_the_api_server() {
+#[tokio::test]
+async fn kube_vip_can_hold_its_address_only_if_it_runs_or_waits_for_the_api_server() {
     let pod = "{kind: Pod, metadata: {name: kube-vip}, spec: {containers: [{image: a, env: [{name: address, value: 10.0.0.100}]}]}}";
     for (process, api, count) in
         [("", objects(), 0), ("|runs kube-vip\n", objects(), 1), ("", String::new(), 1)]
     {
-        let text = format!("== units\n== endpoint\n{process}{api}== end\n");
-        let mut layout = KubeLayout::usual();
-        layout.static_pod_path = Some(layout.manifest_dir.to_string());
-        layout.pods.push(super::manifest("/kube-vip.json", pod));
-        let facts =
-            super::node::with_pods(NodeFacts::default(), &Sections::parse(&text).unwrap(), &layout);
-        assert_eq!(facts.endpoint.virtual_addresses.len(), count, "{text}");
+        let text = format!("== endpoint\n{process}{api}== end\n");
+        let host = read_with(&text, |layout| {
+            layout.static_pod_path = Some(layout.manifest_dir.to_string());
+            layout.pods.push(super::manifest("/kube-vip.json", pod));
+        });
+        assert_eq!(host.await.facts.endpoint.virtual_addresses.len(), count, "{text}");
     }
 }
 
-#[test]
-fn an_api_server_that_does_not_answer_says_why() {
-    let text = "== units\n== api\n|1\n|The connection to the server was refused\n|\n== end\n";
-    let api = read(text).api.unwrap();
+#[tokio::test]
+async fn an_api_server_that_does_not_answer_says_why() {
+    let text = "== api\n|1\n|The connection to the server was refused\n|\n== end\n";
+    let api = read(text).await.api.unwrap();
     assert_eq!(api.unwrap_err(), "The connection to the server was refused");
     // `timeout` ends kubectl without a word.
-    let text = "== units\n== api\n|124\n|\n== end\n";
-    assert!(read(text).api.unwrap().unwrap_err().contains("no answer"));
-    assert!(read("== units\n== end\n").api.is_none());
+    let text = "== api\n|124\n|\n== end\n";
+    assert!(read(text).await.api.unwrap().unwrap_err().contains("no answer"));
 }
 
-#[test]
-fn a_host_without_kubernetes_shows_nothing_of_it() {
-    let host = read("== units\n|kubelet absent\n|containerd absent\n== proxy\n== end\n");
-    assert_eq!(host.kubelet, Unit::Absent);
-    assert!(host.runtime.is_none() && host.proxy_upstreams.is_none() && host.node.is_none());
-}
-
-#[cfg(feature = "test-hosts")]
 #[tokio::test]
-async fn a_file_that_ends_in_the_middle_of_a_line_hides_no_other() {
-    let directory = tempfile::tempdir().unwrap();
-    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
-    std::fs::write(path("a.crt"), "-----BEGIN CERTIFICATE-----\nMIIC").unwrap();
-    let made = std::process::Command::new("openssl")
-        .args(["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-keyout", "/dev/null"])
-        .args(["-subj", "/CN=whole", "-out", &path("b.crt")])
-        .output();
-    assert!(made.unwrap().status.success());
-    for name in ["admin.conf", "kubelet.conf"] {
-        std::fs::write(path(name), "    server: https://localhost:6443").unwrap();
-    }
-    std::fs::write(path("kube-apiserver.yaml"), SERVER).unwrap();
-    let (config_dir, manifest_dir, cert_dir) = (path("."), path("."), path("."));
-    let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
-    let (here, paths) = (LocalConnection::new("node1"), (&kube, &EtcdPaths::default()));
-    let limits = super::ProbeLimits { host: Duration::from_secs(60), ..Default::default() };
-    let host = look(&here, None, paths, &[], &limits).await.unwrap();
-    assert!(host.certificates.iter().any(|one| one.path.ends_with("b.crt")));
-    assert_eq!(host.kubelet_server.as_deref(), Some("https://localhost:6443"));
-    assert_eq!(host.api_server_version, "1.20.2");
+async fn a_host_without_kubernetes_shows_nothing_of_it() {
+    let host = read("== proxy\n== end\n").await;
+    assert_eq!(host.kubelet, Unit::Absent);
+    assert!(
+        host.runtime.is_none()
+            && host.proxy_upstreams.is_none()
+            && host.node.is_none()
+            && host.api.is_none()
+    );
 }
 
 /// The kubelet is a stand-in that counts its starts.
 #[tokio::test]
 async fn a_binary_is_asked_for_its_version_again_only_after_it_has_changed() {
-    let directory = tempfile::tempdir().unwrap();
-    let bin_dir = directory.path().display().to_string();
-    let (kube, etcd) = (KubePaths::default(), EtcdPaths { bin_dir, ..EtcdPaths::default() });
-    let (here, limits) = (LocalConnection::new("upgraded"), super::ProbeLimits::patient());
+    let place = Directory::with(&[]);
     for version in ["1.35.10", "1.36.3"] {
-        let script = format!("#!/bin/sh\nprintf x >>\"$0.starts\"; echo Kubernetes v{version}");
-        rrecover_testing::write_script(directory.path().join("kubelet"), &script);
+        place.tool("kubelet", &format!("printf x >>\"$0.starts\"; echo Kubernetes v{version}"));
         for _ in 0..2 {
-            let host = look(&here, None, (&kube, &etcd), &[], &limits).await.unwrap();
-            assert_eq!(host.tools["kubelet"], version);
+            assert_eq!(probe(&place).await.tools["kubelet"], version);
         }
     }
-    assert_eq!(std::fs::read_to_string(directory.path().join("kubelet.starts")).unwrap(), "xx");
+    assert_eq!(std::fs::read_to_string(place.path("kubelet.starts")).unwrap(), "xx");
 }

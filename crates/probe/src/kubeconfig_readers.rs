@@ -1,11 +1,10 @@
 //! Finds the static pods that have started before a kubeconfig that they mount was written, such as kube-vip after a
 //! renewal. Clients of the API read their kubeconfig only once.
 
+use crate::node::processes::start_in;
 use rrecover_shell::{MAIN_PROCESS, variables};
 use rrecover_state::layout::KubeLayout;
 
-/// The unit of a process's start time in `/proc`, on every architecture that Kubernetes runs on.
-const TICKS_PER_SECOND: i64 = 100;
 /// The tolerance for comparing a start time with a file time, in seconds. Both are rounded.
 const ROUNDED: i64 = 2;
 
@@ -41,9 +40,8 @@ pub fn stale(lines: &[&str], now: i64) -> Vec<StalePod> {
         else {
             return None;
         };
-        // The process's name is in parentheses, and may contain anything.
-        let (process, fields) = stat.split_once('(')?.1.rsplit_once(") ")?;
-        let started = boot? + fields.split(' ').nth(19)?.parse::<i64>().ok()? / TICKS_PER_SECOND;
+        let process = stat.split_once('(')?.1.rsplit_once(") ")?.0;
+        let started = boot? + start_in(stat)?;
         let written = number(written, "written ")?;
         (started + ROUNDED < written && written <= now).then(|| StalePod {
             name: name.to_owned(),

@@ -3,18 +3,30 @@
 use super::host::LookError;
 use super::sections::Sections;
 use super::{ProbeLimits, kube_layout, script};
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use indexmap::IndexSet;
+use crate::collector::{Answers, Asked, Collector, Pending, Properties, Run, all};
+use crate::node::system;
+use indexmap::{IndexMap, IndexSet};
 use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Connection, RunAs};
+use rrecover_state::kube::adapt::file_name;
 use rrecover_state::layout::{
-    BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
+    BINARIES, Configuration, Facts, File, KubeLayout, Layout, UnitFacts, files_needed,
 };
 use rrecover_state::paths::{Deployment, EtcdPaths};
 
-/// The maximum number of round trips to a host. Each fetches the files that the previously fetched files refer to.
-pub(super) const MOST_ROUND_TRIPS: usize = 6;
+/// The longest chain of files that refer to each other.
+const MOST_REFERENCES: usize = 6;
+/// How much of a file is fetched before it is known not to be a binary, and how much after, in bytes.
+const FIRST_BYTES: usize = 8 << 10;
+const MOST_BYTES: usize = 1 << 20;
+/// The directory of the operator's own units.
+const OWN_UNITS: &str = "/etc/systemd/system";
+
+/// Prints the directories of etcd's data and certificates, if the server `unit` has another data directory than usual.
+const OF_SERVER: &str = r#"locate_server "$unit"
+section server
+[ -z "$server_etcd_data" ] || printf '|%s\n' "$server_etcd_data" "$server_certs/etcd"
+section end"#;
 
 /// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
 ///
@@ -26,60 +38,139 @@ pub async fn configuration(
     declared: &EtcdPaths,
     limits: &ProbeLimits,
 ) -> Result<Configuration, LookError> {
-    let of_pods = Box::new(declared.into());
-    let kubernetes = kube_layout(connection, run_as.clone(), &of_pods, limits);
-    let of_units = unit_facts(connection, run_as.clone(), declared, limits);
+    let mut collector = Collector::new(connection, run_as.clone(), limits, &declared.bin_dir);
+    let of_pods: KubeLayout = declared.into();
     let may_be_pod =
         declared.unit == "etcd" && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
-    let (mut facts, kubernetes) = if may_be_pod && declared.deployment.is_some() {
-        tokio::try_join!(of_units, kubernetes)?
-    } else {
-        let facts = of_units.await?;
-        let configuration = Configuration::find(&facts, declared);
-        if configuration.is_member() || !may_be_pod {
-            return Ok(configuration);
-        }
-        (facts, kubernetes.await?)
+    let reader = |host: &Answers| {
+        host.as_last_time("etcd", || {
+            let kubernetes = || kube_layout::read(host, &of_pods).map_err(|_| Pending);
+            let declared_pod = (may_be_pod && declared.deployment.is_some()).then(kubernetes);
+            let mut facts = unit_facts(host, declared)?;
+            let is_pod = || may_be_pod && !Configuration::find(&facts, declared).is_member();
+            facts.kubernetes = declared_pod.or_else(|| is_pod().then(kubernetes)).transpose()?;
+            Ok(facts)
+        })
     };
-    facts.kubernetes = Some(kubernetes);
-    Ok(Configuration::find(&facts, declared))
+    let (facts, of_server) =
+        tokio::try_join!(collector.read(reader), of_server(connection, run_as, declared, limits))?;
+    Ok(Configuration::find(&Facts { of_server, ..facts }, declared))
 }
 
-/// Reads the units that may run etcd, and the files that they refer to.
-async fn unit_facts(
+/// Runs [`OF_SERVER`], if etcd is embedded in a server.
+async fn of_server(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     declared: &EtcdPaths,
     limits: &ProbeLimits,
-) -> Result<Facts, LookError> {
-    let mut files = IndexSet::new();
-    let mut round_trips = 0;
-    // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
-    let is_service = declared.deployment.is_none_or(|how| how == Deployment::Host);
-    let is_embedded = declared.deployment == Some(Deployment::Embedded);
-    let server = if is_embedded { super::server_layout() } else { String::new() };
-    loop {
-        let list = files.iter().map(String::as_str).collect::<Vec<_>>().join("\n");
-        let inputs = [
-            ("is_service", &is_service.to_string()),
-            ("unit", &declared.unit),
-            ("env_file", &declared.env_file),
-            ("bin_dir", &declared.bin_dir),
-            ("binaries", &BINARIES.join(" ")),
-            ("files", &list),
-        ];
-        let start = script::prelude(limits) + &variables(&inputs) + PREAMBLE;
-        let text = start + &server + include_str!("layout.sh");
-        let answer = script::run(connection, run_as.clone(), text, limits).await?.complete()?;
-        let facts = facts(&Sections::parse(&answer)?);
-        let mut needed = files_needed(&Configuration::find(&facts, declared));
-        needed.retain(|path| *path != declared.env_file && !files.contains(path));
-        round_trips += 1;
-        if needed.is_empty() || round_trips == MOST_ROUND_TRIPS {
-            return Ok(facts);
-        }
-        files.extend(needed);
+) -> Result<Option<[String; 2]>, LookError> {
+    if declared.deployment != Some(Deployment::Embedded) {
+        return Ok(None);
     }
+    let inputs = variables(&[("unit", &declared.unit), ("bin_dir", &declared.bin_dir)]);
+    let text = script::prelude(limits) + &inputs + PREAMBLE + &super::server_layout() + OF_SERVER;
+    let answer = script::run(connection, run_as, text, limits).await?.complete()?;
+    Ok(Sections::parse(&answer)?.owned("server").try_into().ok())
+}
+
+/// Reads the machine, the units that may run etcd, and the files that they refer to.
+fn unit_facts(host: &Answers, declared: &EtcdPaths) -> Asked<Facts> {
+    let facts = machine(host);
+    // If etcd is not a systemd service, any unit that could be found runs a Kubernetes server.
+    if declared.deployment.is_some_and(|how| how != Deployment::Host) {
+        return facts;
+    }
+    let (unit, env_file) = (&declared.unit, &declared.env_file);
+    let likely = [
+        format!("{OWN_UNITS}/{unit}.service"),
+        drop_ins(unit),
+        format!("{}/{unit}", declared.bin_dir),
+        env_file.clone(),
+    ];
+    host.guess(|| all(likely.iter().map(|it| files(host, it))));
+    let (units, mut facts) = (units(host, unit)?, facts?);
+    let of_units = units.iter().flat_map(|unit| {
+        let named = unit
+            .fragment()
+            .into_iter()
+            .chain(unit.drop_ins())
+            .chain(unit.environment_files().map(|it| it.0));
+        unit.name().map(drop_ins).into_iter().chain(named.chain(unit.binary()).map(str::to_owned))
+    });
+    let mut paths: IndexSet<String> = of_units.chain([env_file.clone()]).collect();
+    for _ in 0..MOST_REFERENCES {
+        facts.files = all(paths.iter().map(|it| files(host, it)))?.into_iter().flatten().collect();
+        let loaded = units.iter().filter(|it| it.get("LoadState") == "loaded");
+        facts.units = loaded
+            .filter_map(|it| Some((it.name()?.to_owned(), unit_of(*it, &facts.files)?)))
+            .collect();
+        let known = paths.len();
+        paths.extend(files_needed(&Configuration::find(&facts, declared)));
+        if paths.len() == known {
+            break;
+        }
+    }
+    Ok(facts)
+}
+
+fn machine(host: &Answers) -> Asked<Facts> {
+    let (uname, id) = (system::uname(host), host.first_line("/etc/machine-id"));
+    let binaries = all(BINARIES.map(|name| {
+        Ok(host.in_path(name)?.iter().find(|it| it.1).map(|it| (name.to_owned(), it.0.to_owned())))
+    }));
+    // No packet is sent: these addresses are reserved for documentation, so they take the default route.
+    let routes = all(
+        ["192.0.2.1", "2001:db8::1"].map(|it| host.run(Run::new("ip -o route get").with([it])))
+    )?;
+    let route = routes.iter().find(|it| it.has_succeeded).map_or_default(|it| it.lines.concat());
+    Ok(Facts {
+        hostname: uname?.0.to_owned(),
+        architecture: uname?.1.to_owned(),
+        machine_id: id?.unwrap_or_default().trim().to_owned(),
+        address: route
+            .split_whitespace()
+            .skip_while(|word| *word != "src")
+            .nth(1)
+            .map(str::to_owned),
+        binaries: binaries?.into_iter().flatten().collect(),
+        ..Facts::default()
+    })
+}
+
+/// Returns the unit `declared`. If that has the usual name, adds the others that may run etcd, which can have any name.
+fn units<'a>(host: &'a Answers, declared: &str) -> Asked<Vec<Properties<'a>>> {
+    let first = host.unit(declared);
+    if declared != "etcd" {
+        return Ok(vec![first?]);
+    }
+    let named = [OWN_UNITS, "/usr/lib/systemd/system", "/lib/systemd/system"];
+    let named = named.map(|it| host.passing("-e", &format!("{it}/*etcd*.service")));
+    let starts_etcd = r"^ExecStart=.*([/ ]etcd( |$)|etcd[^ /]*\.sh)";
+    let starting = host.search(&["-E", starts_etcd], &format!("{OWN_UNITS}/*.service"));
+    let names = all(named.into_iter().chain([starting]))?.concat().into_iter().map(file_name);
+    // The etcd for events has a separate unit.
+    let others = names
+        .filter(|it| !it.contains('@') && !["etcd.service", "etcd-events.service"].contains(it));
+    all(std::iter::once(first).chain(others.map(|it| host.unit(it))))
+}
+
+/// Returns the pattern of the drop-ins that an operator has given a unit.
+fn drop_ins(unit: &str) -> String {
+    format!("{OWN_UNITS}/{unit}.service.d/*.conf")
+}
+
+/// Returns the files that match a pattern. A binary has no content.
+fn files(host: &Answers, pattern: &str) -> Asked<Vec<(String, File)>> {
+    let (starts, statuses) = (host.bytes(pattern, FIRST_BYTES), host.statuses(pattern)?);
+    all(starts?.into_iter().map(|(path, start)| {
+        let bytes = match start.len() {
+            _ if start.starts_with(b"\x7fELF") => Vec::new(),
+            FIRST_BYTES => host.bytes(path, MOST_BYTES)?.pop().map_or(start, |it| it.1),
+            _ => start,
+        };
+        let permissions = statuses.iter().find(|it| it.0 == path).map(|it| it.1.permissions());
+        Ok((path.to_owned(), File::new(&bytes, permissions)))
+    }))
 }
 
 /// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that Docker runs etcd, or a
@@ -102,45 +193,13 @@ pub async fn layout(
     Ok(Layout::of(&found, declared))
 }
 
-fn facts(sections: &Sections<'_>) -> Facts {
-    let machine = |line: usize| sections.lines("machine").get(line).copied().unwrap_or_default();
-    let (hostname, architecture) = machine(0).split_once(' ').unwrap_or_default();
-    let mut route = machine(2).split_whitespace().skip_while(|word| *word != "src");
-    let binary = |path: &&str| Some((path.rsplit_once('/')?.1.to_owned(), (*path).to_owned()));
-    let file = |(name, lines): (&str, &[&str])| {
-        let (permissions, content) = lines.split_first()?;
-        let permissions: Vec<String> = permissions.split(' ').map(str::to_owned).collect();
-        let file = File::new(&STANDARD.decode(content.concat()).ok()?, permissions.try_into().ok());
-        Some((name.strip_prefix("file ")?.to_owned(), file))
-    };
-    let mut facts = Facts {
-        hostname: hostname.to_owned(),
-        architecture: architecture.to_owned(),
-        machine_id: machine(1).to_owned(),
-        address: route.nth(1).map(str::to_owned),
-        binaries: sections.lines("binaries").iter().filter_map(binary).collect(),
-        files: sections.all().filter_map(file).collect(),
-        of_server: <[&str; 2]>::try_from(sections.lines("server"))
-            .ok()
-            .map(|it| it.map(str::to_owned)),
-        ..Facts::default()
-    };
-    let loaded = sections.services().filter(|(_, it)| it.contains(&"LoadState=loaded"));
-    facts.units = loaded.map(|(name, it)| (name.to_owned(), unit(name, it, &facts))).collect();
-    facts
-}
-
-/// Parses a unit from its `systemctl show` properties.
-fn unit(name: &str, properties: &[&str], facts: &Facts) -> UnitFacts {
-    let property = |name| super::sections::property(properties, name);
-    // Includes drop-ins that systemd has not loaded yet: they take effect at the next start.
-    let directory = format!("/etc/systemd/system/{name}.service.d/");
-    let added = facts.files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
-    let loaded = property("DropInPaths").unwrap_or_default().split_whitespace();
-    let mut drop_ins: Vec<&str> = added.chain(loaded).collect();
-    drop_ins.sort_by_key(|path| path.rsplit('/').next());
-    drop_ins.dedup_by_key(|path| path.rsplit('/').next());
-    let files = property("FragmentPath").into_iter().chain(drop_ins).map(str::to_owned).collect();
-    let pid = property("MainPID").and_then(|pid| pid.parse().ok()).filter(|pid| *pid != 0);
-    UnitFacts { files, pid }
+/// Returns a unit's files, with the drop-ins that systemd has not loaded yet: they take effect at the next start.
+fn unit_of(unit: Properties<'_>, files: &IndexMap<String, File>) -> Option<UnitFacts> {
+    let directory = format!("{OWN_UNITS}/{}.service.d/", unit.name()?);
+    let added = files.keys().map(String::as_str).filter(|path| path.starts_with(&directory));
+    let mut drop_ins: Vec<&str> = added.chain(unit.drop_ins()).collect();
+    drop_ins.sort_by_key(|path| file_name(path));
+    drop_ins.dedup_by_key(|path| file_name(path));
+    let files = unit.fragment().into_iter().chain(drop_ins).map(str::to_owned).collect();
+    Some(UnitFacts { files, pid: unit.pid() })
 }

@@ -1,37 +1,41 @@
 //! Probes hosts in parallel and builds a [`ClusterStatus`]. Every probe is read-only and has a deadline.
 //!
-//! On each host, one script collects the local state (`host.sh`). Then all members are queried from that host, through
-//! a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`]. Members that appear
-//! only in member lists are queried last. Probe failures are recorded in the status, not returned. Each member's peer
-//! certificate is also presented to the other members: see `peer_trust`.
+//! On each host, the collector and one script (`host.sh`) fetch the local state. Then all members are queried from
+//! that host, through a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`].
+//! Members that appear only in member lists are queried last. Probe failures are recorded in the status, not returned.
+//! Each member's peer certificate is also presented to the other members: see `peer_trust`.
 #![expect(missing_docs, reason = "some older items have none")]
 #![cfg_attr(all(test, not(feature = "test-hosts")), allow(dead_code, unused_imports))]
 
 mod access;
 mod api;
+mod api_answers;
 mod certificates;
+mod collector;
 mod components;
 mod copied;
+pub mod crash;
 mod credentials;
 mod discover;
 mod edges;
 mod error;
+mod etcd_files;
 pub mod etcd_json;
 mod etcdctl;
-pub mod exits;
 mod files;
 mod history;
 mod host;
 mod key_search;
 mod kube;
+mod kube_answers;
 mod kube_layout;
 pub mod kubeconfig_readers;
 mod largest_prefix;
 mod layout;
 mod listening;
 mod log;
+mod manifest;
 mod node;
-mod node_state;
 mod objects;
 mod past;
 mod peer;
@@ -57,7 +61,7 @@ mod tests;
 
 pub use access::EtcdAccess;
 pub use api::ApiServer;
-pub use certificates::{CERTIFICATES, certificate, read_certificates};
+pub use certificates::{CertificatePaths, certificate, certificates};
 pub use copied::{download, read_copy, save_output};
 pub use discover::discover;
 pub use edges::try_as_kubelet;
@@ -68,9 +72,8 @@ pub use kube_layout::kube_layout;
 pub use layout::{configuration, layout};
 pub use listening::listening;
 pub use log::blames_data;
-pub use node::manifest;
+pub use manifest::manifest;
 pub use past::{data_directories, stored_objects};
-pub use sections::FrameError;
 pub use server::server_layout;
 pub use shared_scripts::*;
 pub use stored::progress_of;

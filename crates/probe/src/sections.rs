@@ -19,8 +19,17 @@ impl<'a> Sections<'a> {
     /// Parses the whole output and ignores empty lines. Any other unexpected line, for example from a login script, is
     /// an error, because the lines after it cannot be trusted either.
     pub(super) fn parse(text: &'a str) -> Result<Self, FrameError> {
+        Self::of(text.lines())
+    }
+
+    /// Like [`Self::parse`], but a line keeps its carriage return.
+    pub(super) fn exact(text: &'a str) -> Result<Self, FrameError> {
+        Self::of(text.split('\n'))
+    }
+
+    fn of(lines: impl Iterator<Item = &'a str>) -> Result<Self, FrameError> {
         let mut sections: Vec<(&str, Vec<&str>)> = Vec::new();
-        for line in text.lines().filter(|line| !line.is_empty()) {
+        for line in lines.filter(|line| !line.is_empty()) {
             if let Some(name) = line.strip_prefix("== ") {
                 sections.push((name, Vec::new()));
             } else if let (Some(content), Some((_, lines))) =
@@ -51,10 +60,9 @@ impl<'a> Sections<'a> {
         self.get(name).unwrap_or_default()
     }
 
-    /// Returns the name and the lines of each service in the section `units`, which is the output of `systemctl show`.
-    pub(super) fn services(&self) -> impl Iterator<Item = (&'a str, &[&'a str])> {
-        let units = self.lines("units").split(|line| line.is_empty());
-        units.filter_map(|lines| Some((property(lines, "Id")?.strip_suffix(".service")?, lines)))
+    /// Returns a copy of the lines of a section.
+    pub(super) fn owned(&self, name: &str) -> Vec<String> {
+        self.lines(name).iter().map(ToString::to_string).collect()
     }
 
     pub(super) fn text(&self, name: &str) -> Option<String> {
@@ -65,4 +73,14 @@ impl<'a> Sections<'a> {
 /// Returns a unit's property from the lines of `systemctl show`.
 pub(super) fn property<'a>(lines: &[&'a str], name: &str) -> Option<&'a str> {
     lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))
+}
+
+/// Returns the value of the first line `NAME VALUE`.
+pub(super) fn value<'a>(lines: &[&'a str], name: &str) -> Option<&'a str> {
+    values(lines, name).next()
+}
+
+/// Returns the values of all lines `NAME VALUE`.
+pub(super) fn values<'a>(lines: &[&'a str], name: &str) -> impl Iterator<Item = &'a str> {
+    lines.iter().filter_map(move |line| line.strip_prefix(name)?.strip_prefix(' '))
 }

@@ -1,67 +1,72 @@
-//! Parses the output of `server.sh`: the unit and the datastore of a server that runs the whole control plane.
+//! Locates a server that runs the whole control plane, with the scripts of its distribution.
 
-use super::exits::{self, value};
-use super::node::{quoted, service};
-use super::sections::Sections;
+use super::sections::{value, values};
 use rrecover_shell::adapt;
-use rrecover_state::kube::server::{Datastore, DeletedDatabase, PodFailure, ServerFacts};
-
-pub(super) const SERVER: &str = include_str!("server.sh");
+use rrecover_state::kube::server::Datastore;
 
 /// Returns the script that defines the function `locate_server`, and those for the server's static pods.
 pub fn server_layout() -> String {
     adapt::server() + include_str!("server_layout.sh") + include_str!("server_pods.sh")
 }
 
-/// Returns `None` for a host that was not probed as a server.
-pub(super) fn read(sections: &Sections<'_>) -> Option<ServerFacts> {
-    let lines = sections.get("server")?;
-    let created = super::objects::of_system(sections, "creationTimestamp")
-        .and_then(|it| it.parse().ok())
-        .map(jiff::Timestamp::as_second);
-    let born = value(lines, "born").and_then(|at| at.parse().ok());
-    Some(ServerFacts {
-        unit: value(lines, "unit")?.to_owned(),
-        state: super::kube::unit(value(lines, "state")?),
-        service: service(lines),
-        root: value(lines, "root")?.to_owned(),
-        config: value(lines, "config").map(str::to_owned),
-        datastore: datastore(value(lines, "datastore")?, value(lines, "lost").is_some()),
-        errors: sections.lines("server_errors").iter().filter_map(|line| quoted(line)).collect(),
-        born,
-        created,
-        deleted: deleted(lines),
-        has_token: value(sections.lines("state_files"), "token").is_some(),
-        integrity: None,
-        without_etcd: value(lines, "without_etcd").is_some(),
-        failing_pods: sections.all().filter_map(failing_pod).collect(),
-    })
+/// What `locate_server` has found. `server_layout.sh` describes the fields.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct ServerLayout<'a> {
+    pub(super) root: &'a str,
+    pub(super) config: Vec<&'a str>,
+    pub(super) datastore: &'a str,
+    pub(super) born: &'a str,
+    pub(super) ca: &'a str,
+    pub(super) stored: Vec<&'a str>,
+    pub(super) caches: Vec<&'a str>,
+    /// The root and the state directory of its containerd.
+    pub(super) containerd: Option<[&'a str; 2]>,
+    pub(super) kubelet_log: &'a str,
+    pub(super) without_etcd: bool,
+    /// Whether it has a token to start with. Checked only if it fails.
+    pub(super) has_token: bool,
+    /// Its static pods that have no process.
+    pub(super) stopped_pods: Vec<&'a str>,
+    /// The descriptor in `/proc` and the target of each file that it has open. Listed only with SQLite.
+    pub(super) open_files: Vec<(&'a str, &'a str)>,
 }
 
-/// Parses a section of `failing_pods`; `None` for any other section, and for a pod that has shown no error.
-fn failing_pod((section, lines): (&str, &[&str])) -> Option<(String, PodFailure)> {
-    let name = section.strip_prefix("server_pod ")?.to_owned();
-    // The kubelet only reports that it waits after a crash. The reason is in the container's log.
-    let of_kubelet = value(lines, "kubelet").filter(|it| !it.contains("CrashLoopBackOff"));
-    let (error, log) = match of_kubelet.and_then(quoted) {
-        Some(error) => (format!("the kubelet cannot start {name}: {error}"), "kubelet_log"),
-        None => (format!("{name} exits: {}", exits::crash(lines)?), "attempt"),
-    };
-    Some((name, PodFailure { error, log: value(lines, log)?.to_owned() }))
-}
+impl<'a> ServerLayout<'a> {
+    /// Parses the section `server` of `kube.sh`.
+    pub(super) fn parse(lines: &[&'a str]) -> Self {
+        let text = |name| value(lines, name).unwrap_or_default();
+        let words = |name| text(name).split_whitespace().collect::<Vec<_>>();
+        Self {
+            root: text("root"),
+            config: words("config"),
+            datastore: text("datastore"),
+            born: text("born"),
+            ca: text("ca"),
+            stored: words("stored"),
+            caches: words("caches"),
+            containerd: words("containerd").try_into().ok(),
+            kubelet_log: text("kubelet_log"),
+            without_etcd: !text("without_etcd").is_empty(),
+            has_token: !text("token").is_empty(),
+            stopped_pods: values(lines, "stopped").collect(),
+            open_files: values(lines, "open").filter_map(|it| it.split_once(' ')).collect(),
+        }
+    }
 
-/// Returns the server's open files, if one of them is no longer at its path.
-fn deleted(lines: &[&str]) -> Option<DeletedDatabase> {
-    let [database, log] = ["detached_database", "detached_log"].map(|it| value(lines, it));
-    database.or(log)?;
-    Some(DeletedDatabase {
-        database: database.or(value(lines, "database"))?.to_owned(),
-        log: log.or(value(lines, "log")).map(str::to_owned),
-    })
+    /// The patterns of the directories that it writes its state to.
+    pub(super) fn directories(&self) -> Vec<String> {
+        let root = Some(self.root).filter(|it| !it.is_empty());
+        root.into_iter().flat_map(|it| [it.to_owned(), format!("{it}/*/db")]).collect()
+    }
+
+    /// The path of its SQLite database, if it has one.
+    pub(super) fn database(&self) -> Option<&'a str> {
+        self.datastore.strip_prefix("sqlite ")
+    }
 }
 
 /// Only known schemes are named: the rest of an endpoint has the database's password.
-fn datastore(line: &str, is_lost: bool) -> Datastore {
+pub(super) fn datastore(line: &str, is_lost: bool) -> Datastore {
     let (kind, rest) = line.split_once(' ').unwrap_or((line, ""));
     let name = match (kind, rest) {
         ("etcd", _) => return Datastore::Etcd,

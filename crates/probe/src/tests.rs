@@ -1,10 +1,14 @@
 //! Tests the parts of the probe that need no etcd. `tests/etcd/probe.rs` tests it on real clusters.
 
-use super::host::{LookError, read};
+use super::host::{Look, LookError};
 use super::log::signs;
 use super::sections::{FrameError, Sections};
 use super::*;
 use rrecover_state::status::{DataContent, LeftoverKind, LogSign, RestoreRecord, Unit};
+
+fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
+    host::read(text, data_dir, our_ms, etcd_files::Inspected::default())
+}
 
 /// A host's answer with the lines of one section put in the place of what stands there.
 fn answer(section: &str, lines: &str) -> String {

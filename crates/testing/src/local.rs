@@ -43,5 +43,5 @@ pub fn completed<T: Send + 'static>(work: impl Future<Output = T> + Send + 'stat
 
 /// Returns a stand-in for a host on which the probe of the layout finds nothing.
 pub fn fake_host(name: &str) -> FakeConnection {
-    FakeConnection::new(name).on("print_files", FakeConnection::says("== end\n"))
+    FakeConnection::new(name).on("with_paths", FakeConnection::says("== end\n"))
 }

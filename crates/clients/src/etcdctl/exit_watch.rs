@@ -2,7 +2,7 @@
 
 use super::Etcdctl;
 use rrecover_playbook::modules::ModuleError;
-use rrecover_probe::exits::{ETCD_EXIT, EXITS, crash, value};
+use rrecover_probe::crash::{ETCD_EXIT, last_crash};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -10,8 +10,9 @@ use tokio::time::Instant;
 const INTERVAL: Duration = Duration::from_secs(2);
 
 const SCRIPT: &str = r#"
+echo "|$bin_dir"
 if [ -n "$pod" ] && [ "$(systemctl is-active "$kubelet_unit")" = activating ]; then
-	echo '|process the kubelet' && unit_log "$kubelet_unit"
+	printf '|%s\n' 'the kubelet' "unit $kubelet_unit"
 else
 	state=$(service_state)
 	case $state in *ActiveState=failed*) echo '|given up' ;; esac
@@ -43,22 +44,22 @@ impl ExitWatch {
             return Ok(());
         }
         let script =
-            etcdctl.script(&[EXITS, &rrecover_probe::server_layout(), ETCD_EXIT, SCRIPT].concat());
+            etcdctl.script(&[&rrecover_probe::server_layout(), ETCD_EXIT, SCRIPT].concat());
         let text = script.output(etcdctl.context).await?.stdout_text();
-        self.checked = Instant::now();
         let lines: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix('|')).collect();
-        let error = crash(&lines);
-        let attempt = error.as_ref().and(value(&lines, "attempt")).unwrap_or_default();
+        let (connection, run_as) = (&*etcdctl.context.connection, etcdctl.context.run_as.clone());
+        let bin_dir = lines.first().copied().unwrap_or_default();
+        let crash = Box::pin(last_crash(connection, run_as, bin_dir, &lines)).await?;
+        self.checked = Instant::now();
+        let attempt = crash.as_ref().map_or("", |it| &it.attempt);
         let differs = self.first.get_or_insert_with(|| attempt.to_owned()) != attempt;
+        let Some(crash) = crash else { return Ok(()) };
         // A container's log has an age. A unit's failure is new only if another attempt has failed since the first check.
-        let age = value(&lines, "age").and_then(|seconds| seconds.parse::<u64>().ok());
-        let is_new = age.map_or(differs, |age| age < self.began.elapsed().as_secs());
-        match error.filter(|_| is_new || lines.contains(&"given up")) {
-            Some(error) => {
-                let process = value(&lines, "process").unwrap_or("etcd");
-                Err(ModuleError::Failed(format!("{process} has exited: {error}")))
-            }
-            None => Ok(()),
+        let is_new = crash.age.map_or(differs, |age| age < self.began.elapsed().as_secs());
+        if !is_new && !lines.contains(&"given up") {
+            return Ok(());
         }
+        let process = if lines.contains(&"the kubelet") { "the kubelet" } else { "etcd" };
+        Err(ModuleError::Failed(format!("{process} has exited: {}", crash.error)))
     }
 }

@@ -179,7 +179,7 @@ impl Cluster {
                 reason,
             });
         }
-        if script.contains("section units") {
+        if script.contains("with_paths") {
             return Ok(FakeConnection::says("== end\n"));
         }
         if script.contains("section leftovers") {

@@ -12,6 +12,7 @@ pub mod endpoint;
 pub mod facts;
 pub mod interface;
 pub mod keepalived;
+pub mod kubeconfig;
 pub mod last_ran;
 pub mod layout;
 pub mod manifest;

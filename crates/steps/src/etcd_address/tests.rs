@@ -97,7 +97,7 @@ async fn an_address_where_nobody_is_reached_is_refused() {
 async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listens() {
     let directory = tempfile::tempdir().unwrap();
     let seen = FakeConnection::says("listen http://10.0.0.9:2380\nown 10.0.0.2\n");
-    let host = FakeConnection::new("node2").on("section units", FakeConnection::says("== end\n"));
+    let host = FakeConnection::new("node2").on("with_paths", FakeConnection::says("== end\n"));
     let host = Arc::new(host.on("fib_trie", seen));
     let context =
         Context { connection: Arc::clone(&host) as Arc<_>, ..context("node2", directory.path()) };

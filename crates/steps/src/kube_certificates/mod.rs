@@ -19,14 +19,13 @@ use rrecover_clients::etcdctl::{self, cert_dir};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
 use rrecover_clients::signer::Signer;
-use rrecover_probe::{CERTIFICATES, read_certificates};
+use rrecover_probe::{CertificatePaths, certificates};
 use rrecover_ssh::Input;
 use rrecover_state::kube::certificates::{Issuer, day, to_renew};
 use rrecover_state::kube::status::Certificate;
 use rrecover_state::layout::{KubeLayout, parent};
 use rrecover_state::paths::Deployment;
 use serde_json::{Value, json};
-use std::collections::HashSet;
 
 pub(super) struct KubeCertificates;
 
@@ -68,11 +67,13 @@ impl Module for KubeCertificates {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let days = whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into());
+        let (script, paths) = places(context, args).await?;
         let mut host = Host {
             context,
             args,
             time: 0,
-            script: places(context, args).await?,
+            script,
+            paths,
             seconds: i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(86_400),
         };
         if given(args, "state")?.as_deref() == Some("renewed") {
@@ -81,35 +82,36 @@ impl Module for KubeCertificates {
         }
         let layout = etcdctl::layout(context, args).await?;
         let of_etcd: Vec<&str> = layout.certificates().collect();
-        host.script = host.script.set("more_certificates", &of_etcd.join(" "));
+        host.paths.more = of_etcd.iter().map(ToString::to_string).collect();
         let declared = etcdctl::paths(context, args)?;
         // A server with another data directory has all its certificates there, and etcd's in a subdirectory.
         if declared.deployment == Some(Deployment::Embedded) && layout.cert_dir != declared.cert_dir
         {
-            host.script = host.script.set("certs", parent(&layout.cert_dir));
+            parent(&layout.cert_dir).clone_into(&mut host.paths.kubernetes);
         }
-        let mut found = host.look().await?;
-        let mut seen = HashSet::new();
-        found.retain(|one| seen.insert((one.path.clone(), one.not_after)));
+        let found = host.look().await?;
         Ok(told(found, &of_etcd, host.time, host.seconds))
     }
 }
 
-/// Returns a script that sets the path variables for this step's scripts.
-async fn places(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
+/// Returns a script that sets the path variables for this step's scripts, and the same paths for the collector.
+async fn places(
+    context: &Context,
+    args: &Args,
+) -> Result<(HostScript, CertificatePaths), ModuleError> {
     let mut layout = kube_layout(context, args).await?;
     if let Some(directory) = given(args, "kubelet_dir")? {
         layout.kubelet_cert_dir.value = absolute("kubelet_dir", &directory)? + "/pki";
     }
-    Ok(script_of(&layout)
-        .then("config=$config_dir certs=$kube_cert_dir")
-        .set("etcd_certs", &cert_dir(context, args)?))
+    let script = script_of(&layout).then("config=$config_dir certs=$kube_cert_dir");
+    Ok((script, CertificatePaths::new(&layout, &cert_dir(context, args)?)))
 }
 
 struct Host<'a> {
     context: &'a Context,
     args: &'a Args,
     script: HostScript,
+    paths: CertificatePaths,
     seconds: i64,
     /// The time by the host's clock when it was last inspected, in seconds since 1970.
     time: i64,
@@ -117,14 +119,10 @@ struct Host<'a> {
 
 impl Host<'_> {
     async fn look(&mut self) -> Result<Vec<Certificate>, ModuleError> {
-        let script = self.script.clone().then(CERTIFICATES);
-        let script = script.then("echo '== time'; date '+|now %s'");
-        let script = script.then("echo '== certificates'; certificates; echo '== end'");
-        let output = script.run(self.context, "inspecting the certificates", "sed").await?;
-        let text = output.stdout_text();
-        let time = text.lines().find_map(|line| line.strip_prefix("|now ")?.parse().ok());
-        self.time = time.unwrap_or_default();
-        read_certificates(&text).map_err(|error| ModuleError::Failed(error.to_string()))
+        let (connection, run_as) = (&*self.context.connection, self.context.run_as.clone());
+        let found;
+        (found, self.time) = Box::pin(certificates(connection, run_as, &self.paths)).await?;
+        Ok(found)
     }
 
     /// Returns the paths of this issuer's certificates that are due for renewal.

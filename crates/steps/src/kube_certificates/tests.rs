@@ -132,13 +132,15 @@ async fn each_certificate_is_told_with_its_end() {
 async fn what_a_host_asks_for_is_checked_before_it_is_signed() {
     let bench = Bench::new();
     let ended = sh("sed 's/^/|/' \"$1\"", &[&bench.text("worker/old.crt")]);
-    let path = "/var/lib/kubelet/pki/kubelet-client-current.pem";
-    let found = format!("== certificates\n|file {path}\n{ended}== end\n");
+    let path = bench.text("worker/kubelet/pki/kubelet-client-current.pem");
+    let found = format!(
+        "== status\n|0\n|81a4|1|1||1|0|1:1|0|root|root\t{path}\n== public {path}\n{ended}== end\n"
+    );
     let make = "openssl req -newkey rsa:2048 -nodes -keyout /dev/null -subj \"$1\" 2>/dev/null";
     let request = sh(make, &["/O=system:masters/CN=system:node:worker1"]);
-    let host = rrecover_testing::fake_host("worker1")
+    let host = FakeConnection::new("worker1")
         .on("openssl ecparam", FakeConnection::says(request))
-        .on("certificates; echo", FakeConnection::says(found));
+        .on("with_paths", FakeConnection::says(found));
     let context = Context { connection: Arc::new(host), ..bench.context() };
     let error = bench.run(&context, "renewed").await.unwrap_err().to_string();
     assert!(error.contains("a certificate that is not for node"), "{error}");

@@ -16,7 +16,7 @@ use base64::engine::general_purpose::STANDARD;
 use rrecover_base::units::RENEW_BEFORE_DAYS;
 use rrecover_playbook::modules::args::whole_number;
 use rrecover_playbook::modules::{Args, Context, Module, ModuleError, Outcome, Parameter};
-use rrecover_probe::read_certificates;
+use rrecover_probe::certificate;
 use rrecover_state::kube::certificates::Issuer;
 use rrecover_state::kube::status::Certificate;
 use serde_json::Value;
@@ -45,7 +45,7 @@ impl Module for RkeState {
         }
         let text = std::fs::read_to_string(&file).map_err(|error| failed(&file, &error))?;
         let state: Value = serde_json::from_str(&text).map_err(|error| failed(&file, &error))?;
-        let old = due(&state, whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into()))?;
+        let old = due(&state, whole_number(args, "days")?.unwrap_or(RENEW_BEFORE_DAYS.into()));
         if old.is_empty() {
             return Ok(Outcome::ok("no certificate in the state file expires soon"));
         }
@@ -75,7 +75,7 @@ fn kubeconfigs(state: &Path) -> Vec<PathBuf> {
 }
 
 /// The certificates in the desired and current state that expire within `days` days, except CAs.
-fn due(state: &Value, days: u64) -> Result<Certificates, ModuleError> {
+fn due(state: &Value, days: u64) -> Certificates {
     let mut due = Certificates::new();
     let now = jiff::Timestamp::now().as_second();
     let seconds = i64::try_from(days).unwrap_or(i64::MAX).saturating_mul(86_400);
@@ -84,11 +84,7 @@ fn due(state: &Value, days: u64) -> Result<Certificates, ModuleError> {
             let Some(pem) = entry["certificatePEM"].as_str().filter(|pem| !pem.is_empty()) else {
                 continue;
             };
-            let lines = pem.lines().map(|line| format!("|{line}\n")).collect::<Vec<_>>().concat();
-            let path = format!("/etc/kubernetes/ssl/{name}.pem");
-            let text = format!("== certificates\n|file {path}\n{lines}== end\n");
-            let found = read_certificates(&text)
-                .map_err(|error| ModuleError::Failed(format!("{part}, {name}: {error}")))?;
+            let found = certificate(&format!("/etc/kubernetes/ssl/{name}.pem"), pem);
             let ends =
                 |one: &Certificate| one.issuer() == Issuer::Installer && one.is_due(now, seconds);
             // Both states have the same ones, unless somebody was about to change them.
@@ -99,7 +95,7 @@ fn due(state: &Value, days: u64) -> Result<Certificates, ModuleError> {
             }
         }
     }
-    Ok(due)
+    due
 }
 
 /// Replaces the certificate `old` with `new`, both as a JSON string and as base64 in kubeconfigs.

@@ -4,10 +4,12 @@ use super::located::{Located, Origin};
 use super::sources::{Needed, Reader, Sources};
 use crate::distribution::kubespray::defaults;
 use crate::kube::interface::Interface;
+use crate::kube::last_ran::PodSpec;
 use crate::kube::manifest::PodManifest;
 use crate::kube::paths::KubePaths;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 
 /// The layout of Kubernetes on one host. Scripts get each [`Located`] field as a variable of the same name, and
 /// `docs/reference/layout.md` lists the sources of each.
@@ -191,11 +193,10 @@ impl KubeLayout {
     /// - `pod_mounts`: the pod, a mount point and its path on the host, separated by tabs, the longest mount point first;
     /// - `pod_inputs`: the pod, a tab, and a path in its container that a flag or a mount names, except logs.
     pub fn variables(&self) -> Vec<(String, String)> {
-        let (mut images, mut mounts, mut inputs) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut mounts, mut inputs) = (Vec::new(), Vec::new());
         for spec in self.distinct_pods().filter_map(|pod| pod.spec.as_ref()) {
             // A path that looks like a secret is redacted in `pods`.
             let pod = spec.summary();
-            images.extend(spec.images().map(str::to_owned));
             let points = || pod.mounts.keys().map(|it| it.trim_end_matches('/'));
             mounts.extend(
                 points().filter_map(|it| Some(format!("{}\t{it}\t{}", pod.name, pod.on_host(it)?))),
@@ -216,7 +217,7 @@ impl KubeLayout {
         }
         let lists = [
             ("runtime_files", self.runtime_files.clone()),
-            ("pod_images", images),
+            ("pod_images", self.pod_images()),
             ("pod_mounts", mounts),
             ("pod_inputs", inputs),
         ];
@@ -288,10 +289,17 @@ impl KubeLayout {
         self.read_pods().iter().flat_map(of_pod).collect()
     }
 
-    /// Returns `POD URL` for each probe whose failure makes the kubelet kill a static pod.
-    pub fn pod_probes(&self) -> Vec<String> {
+    /// Returns the images of the static pods, each once.
+    pub fn pod_images(&self) -> Vec<String> {
+        let specs = self.distinct_pods().filter_map(|pod| pod.spec.as_ref());
+        let images: BTreeSet<&str> = specs.flat_map(PodSpec::images).collect();
+        images.into_iter().rev().map(str::to_owned).collect()
+    }
+
+    /// Returns the pod and the URL of each probe whose failure makes the kubelet kill a static pod.
+    pub fn pod_probes(&self) -> Vec<(&str, String)> {
         let specs = self.read_pods().iter().filter_map(|pod| pod.spec.as_ref());
-        specs.flat_map(|it| it.probes().map(|url| format!("{} {url}", it.name()))).collect()
+        specs.flat_map(|it| it.probes().map(|url| (it.name(), url))).collect()
     }
 
     /// Returns the manifest of a static pod. A copy next to it has a longer name.

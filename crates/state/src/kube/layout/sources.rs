@@ -3,6 +3,7 @@
 use super::located::{Located, Origin};
 use crate::kube::adapt::file_name;
 use crate::kube::interface::Interface;
+use crate::kube::kubeconfig;
 use crate::kube::last_ran::flags;
 use crate::kube::manifest::PodManifest;
 use crate::syntax::{self, file_value, inside_quotes};
@@ -121,10 +122,7 @@ impl<'a> Reader<'a> {
     /// Returns the values of a public field of a kubeconfig; `None` if the file does not exist.
     pub(super) fn kubeconfig(&mut self, path: &str, field: &str) -> Option<Vec<&'a str>> {
         self.needed.kubeconfigs.insert(path.to_owned());
-        let bare = |text: &'a str| text.trim_matches([' ', '"', '\'', ',']);
-        let fields =
-            self.sources.kubeconfigs.get(path)?.lines().filter_map(|line| line.split_once(':'));
-        Some(fields.filter(|(name, _)| bare(name) == field).map(|(_, value)| bare(value)).collect())
+        Some(kubeconfig::values(self.sources.kubeconfigs.get(path)?, field))
     }
 
     pub(super) fn property(

@@ -72,8 +72,12 @@ impl Host {
     /// What was changed about the service.
     fn changes(&self) -> Vec<String> {
         let calls = std::fs::read_to_string(self.path("calls")).unwrap_or_default();
-        let changes = calls.lines().filter(|line| line.contains("st"));
-        changes.filter(|line| !line.starts_with("is-")).map(str::to_owned).collect()
+        let is_query = |line: &&str| line.starts_with("is-") || line.starts_with("show ");
+        calls
+            .lines()
+            .filter(|line| line.contains("st") && !is_query(line))
+            .map(str::to_owned)
+            .collect()
     }
 
     fn args(&self, source: &str) -> Value {

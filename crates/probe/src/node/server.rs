@@ -1,0 +1,228 @@
+//! Reads the unit, the datastore and the errors of a server that runs the whole control plane.
+
+use super::exits::{self, Attempt, Runtime};
+use super::inputs::Inputs;
+use super::kubelet::{MOST_ERRORS, is_error};
+use super::processes::Clock;
+use super::{last, own_state, quoted, runtime, service, shortened, system};
+use crate::collector::{Answers, Asked, Run, all};
+use crate::server::{ServerLayout, datastore};
+use indexmap::IndexMap;
+use regex::regex;
+use rrecover_state::kube::adapt::file_name;
+use rrecover_state::kube::facts::{CriFacts, InputFacts, NodeFacts};
+use rrecover_state::kube::own_state::Kind;
+use rrecover_state::kube::server::{DeletedDatabase, PodFailure, ServerFacts};
+use rrecover_state::layout::KubeLayout;
+
+/// A server on a host.
+pub(super) struct Server<'a> {
+    pub(super) host: &'a Answers,
+    pub(super) layout: &'a KubeLayout,
+    pub(super) unit: &'a str,
+    pub(super) found: &'a ServerLayout<'a>,
+}
+
+/// Whether a server's unit is not simply running, so that its own state is inspected.
+pub(crate) fn is_down(host: &Answers, unit: &str) -> Asked<bool> {
+    let unit = host.unit(unit)?;
+    Ok(unit.is_failing() || !unit.is_active())
+}
+
+impl Server<'_> {
+    /// Returns the facts about the server, its files and its host.
+    pub(super) fn read(&self) -> Asked<NodeFacts> {
+        let Self { host, unit, found, .. } = *self;
+        let (system, errors, pods) =
+            (super::system_of_node(host), self.errors(), self.failing_pods());
+        let read_only = system::read_only(host, &found.directories());
+        let listeners =
+            if host.unit(unit)?.is_failing() { system::listeners(host) } else { Ok(Vec::new()) };
+        let (born, deleted, own_state) =
+            (host.status(found.born), self.deleted(), self.own_state());
+        let (has_data, has_ca) =
+            (host.passes("-s", found.database().unwrap_or_default()), host.passes("-s", found.ca));
+        let config = all(found
+            .config
+            .iter()
+            .map(|it| if it.contains('*') { host.passing("-e", it) } else { Ok(vec![*it]) }));
+        let mut files = service::files(host, unit)?;
+        files.reads.extend(config?.concat().into_iter().map(str::to_owned));
+        let others = Vec::from_iter(has_ca?.then(|| found.ca.to_owned()));
+        let inputs = Inputs { services: vec![&files], others, ..Inputs::default() }.inspect(host);
+        let server = ServerFacts {
+            unit: unit.to_owned(),
+            state: host.unit(unit)?.state(),
+            service: service::with_exit(host, unit, files)?,
+            root: found.root.to_owned(),
+            config: found.config.first().map(ToString::to_string),
+            datastore: datastore(found.datastore, !has_data?),
+            errors: errors?,
+            born: born?.map(|it| it.written),
+            created: None,
+            deleted: deleted?,
+            has_token: found.has_token,
+            integrity: None,
+            without_etcd: found.without_etcd,
+            failing_pods: pods?,
+        };
+        let mut facts = own_state?;
+        facts.inputs = InputFacts { state_files: facts.inputs.state_files, ..inputs? };
+        (facts.server, facts.system) = (Some(server), system?);
+        (facts.system.read_only, facts.system.listeners) = (read_only?, listeners?);
+        Ok(facts)
+    }
+
+    /// Returns the state files and the damaged database of containerd, if the server is down.
+    fn own_state(&self) -> Asked<NodeFacts> {
+        let Self { host, found, .. } = *self;
+        if !is_down(host, self.unit)? {
+            return Ok(NodeFacts::default());
+        }
+        let of_kind = |kind, patterns: &[&str]| {
+            Vec::from_iter(patterns.iter().map(|it| (kind, (*it).to_owned())))
+        };
+        let others = of_kind(Kind::Stored, &found.stored)
+            .into_iter()
+            .chain(of_kind(Kind::Cache, &found.caches));
+        let state_files = own_state::files(host, &self.layout.kubelet_root, others);
+        let runtime_database = found.containerd.map_or(Ok(None), |directories| {
+            let log =
+                Run::new("tail -n 3000 --").with([format!("{}/containerd.log", directories[0])]);
+            own_state::runtime_database(host, host.run(log)?.lines, directories)
+        })?;
+        Ok(NodeFacts {
+            inputs: InputFacts { state_files: state_files?, ..InputFacts::default() },
+            cri: CriFacts { runtime_database, ..CriFacts::default() },
+            ..NodeFacts::default()
+        })
+    }
+
+    /// Returns the open files of its SQLite database, if one of them is no longer at its path.
+    fn deleted(&self) -> Asked<Option<DeletedDatabase>> {
+        let (host, Some(path)) = (self.host, self.found.database()) else { return Ok(None) };
+        let (name, log_name) =
+            (format!("/{}", file_name(path)), format!("/{}-wal", file_name(path)));
+        let open = self.found.open_files.iter().filter(|(_, target)| {
+            target.contains(&name) && !target.trim_end_matches(" (deleted)").ends_with("-shm")
+        });
+        let real = host
+            .run(Run::new("readlink -f").with([path]))
+            .map(|it| it.lines.first().map_or(path, String::as_str));
+        let open = all(open.map(|(descriptor, target)| {
+            let (status, is_log) = (host.status(descriptor), target.contains(&log_name));
+            let file = host.status(&format!("{}{}", real?, if is_log { "-wal" } else { "" }))?;
+            Ok((
+                *descriptor,
+                is_log,
+                status?.is_some_and(|it| file.is_none_or(|file| file.id != it.id)),
+            ))
+        }))?;
+        // Of several descriptors, the first counts that is no longer at its path.
+        let descriptor = |is_log| {
+            Some(open.iter().filter(|it| it.1 == is_log).min_by_key(|it| !it.2)?.0.to_owned())
+        };
+        let database = descriptor(false).filter(|_| open.iter().any(|it| it.2));
+        Ok(database.map(|database| DeletedDatabase { database, log: descriptor(true) }))
+    }
+
+    /// Returns the running process's latest error of each kind. Some that it retries for ever are logged as
+    /// information, and some are logged at every start.
+    fn errors(&self) -> Asked<Vec<String>> {
+        let of_kubelet = self.kubelet_errors(2);
+        let pid = self.host.unit(self.unit)?.get("MainPID");
+        let log = format!(
+            "journalctl _SYSTEMD_UNIT={}.service _PID={pid} --since=-2min -n 1000 --no-pager -o cat",
+            self.unit
+        );
+        let log = Run::new(&log)
+            .filtered(&["-E", r#"^[EF][0-9]|level=error|msg="(Failed to|Waiting .*: |Error: )"#]);
+        let mut errors = IndexMap::new();
+        for line in self.host.run(log)?.lines.iter().map(String::as_str).chain(of_kubelet?) {
+            let is_retry = regex!(r#"msg="(Failed to|Waiting .*: |Error: )"#).is_match(line);
+            let line = if is_retry {
+                line.replacen("level=info", "level=error", 1)
+            } else {
+                line.to_owned()
+            };
+            let is_routine =
+                regex!(r"&Container\{|Failed to set sysctl| 503 response to ").is_match(&line);
+            if !is_routine && (is_error(&line) || line.contains("level=error")) {
+                let (skipped, count) = if line.starts_with("time=") { (2, 3) } else { (3, 1) };
+                let key: String = line.split_whitespace().skip(skipped).take(count).collect();
+                errors.shift_remove(&key);
+                errors.insert(key, line);
+            }
+        }
+        let errors = Vec::from_iter(errors.into_values());
+        Ok(last(&errors, MOST_ERRORS).iter().filter_map(|it| quoted(shortened(it, 1200))).collect())
+    }
+
+    /// Returns the errors of the last minutes of a kubelet that has a log of its own. Its lines have no year.
+    fn kubelet_errors(&self, minutes: i64) -> Asked<Vec<&str>> {
+        if self.found.kubelet_log.is_empty() {
+            return Ok(Vec::new());
+        }
+        let log =
+            Run::new("tail -n 3000 --").with([self.found.kubelet_log]).filtered(&["^[EF][0-9]"]);
+        let (lines, clock) = (self.host.run(log), Clock::read(self.host)?);
+        let local = |ago: i64, format: &str| {
+            let time = jiff::Timestamp::from_second(clock.now + clock.utc_offset - ago);
+            time.unwrap_or_default().strftime(format).to_string()
+        };
+        let period = local(minutes * 60, "%m%d %T")..local(0, "%m%d 24");
+        let is_recent =
+            |line: &str| line.get(1..14).is_some_and(|at| period.contains(&at.to_owned()));
+        Ok(lines?
+            .lines
+            .iter()
+            .filter(|it| is_error(it) && is_recent(it))
+            .map(|it| shortened(it, 1200))
+            .collect())
+    }
+
+    /// Returns why each static pod that should run does not, if it has shown an error.
+    fn failing_pods(&self) -> Asked<IndexMap<String, PodFailure>> {
+        let runs = self.host.unit(self.unit)?.pid().is_some();
+        let stopped = self.found.stopped_pods.iter().filter(|_| runs);
+        let failures =
+            all(stopped.map(|pod| Ok(self.failure(pod)?.map(|it| ((*pod).to_owned(), it)))))?;
+        Ok(failures.into_iter().flatten().collect())
+    }
+
+    fn failure(&self, pod: &str) -> Asked<Option<PodFailure>> {
+        let Self { host, layout, found, .. } = *self;
+        let logs =
+            exits::logs(host, &[format!("{}/kube-system_{pod}-*/{pod}/*.log", layout.pod_log_dir)]);
+        let errors = self.kubelet_errors(6);
+        if !host.is_file(&format!("{}/agent/pod-manifests/{pod}.yaml", found.root))? {
+            return Ok(None);
+        }
+        let own = format!("kube-system/{pod}-");
+        let is_own = |it: &&str| {
+            (it.contains("Error syncing pod") && it.contains(&own))
+                || it.contains(r#""command failed""#)
+        };
+        // The kubelet only reports that it waits after a crash. The reason is in the container's log.
+        if let Some(error) = errors?
+            .into_iter()
+            .rfind(is_own)
+            .filter(|it| !it.contains("CrashLoopBackOff"))
+            .and_then(quoted)
+        {
+            let error = format!("the kubelet cannot start {pod}: {error}");
+            return Ok(Some(PodFailure { error, log: found.kubelet_log.to_owned() }));
+        }
+        let runtime = Runtime {
+            root: found.containerd.map_or("", |it| it[0]),
+            crictl: runtime::crictl(host, layout)?,
+        };
+        let attempt = logs?.first().map_or(Ok(None), |it| Attempt::read(host, &runtime, it.0))?;
+        Ok(attempt.and_then(|it| {
+            Some(PodFailure {
+                error: format!("{pod} exits: {}", exits::crash(&it.exit?)?),
+                log: it.log,
+            })
+        }))
+    }
+}
