@@ -1,10 +1,10 @@
-//! Inspects etcd's certificates, its last crash, and the systemd unit that runs it.
+//! Inspects etcd's certificates, and the systemd unit that runs it.
 
+use crate::certificates;
 use crate::collector::{Answers, Asked, Run, all};
 use crate::node::inputs::{Inputs, paths_in};
 use crate::node::{service, system};
 use crate::sections::{Sections, value};
-use crate::{certificates, crash};
 use indexmap::IndexSet;
 use rrecover_state::env_file::EnvFile;
 use rrecover_state::kube::facts::NodeFacts;
@@ -19,8 +19,6 @@ const CERTIFICATES: [&str; 4] =
 /// Says what to inspect.
 pub(super) struct EtcdFiles {
     certificates: IndexSet<String>,
-    /// The lines of `etcd_exit`.
-    exit: Vec<String>,
     /// The unit, unless something else runs etcd.
     unit: Option<String>,
     /// The files that the settings name, if they are paths of the host.
@@ -32,7 +30,7 @@ pub(super) struct EtcdFiles {
 #[derive(Debug, Default)]
 pub(super) struct Inspected {
     pub(super) certificates: Vec<Certificate>,
-    /// The error with which etcd has exited.
+    /// The error with which etcd has exited. It is read on its own, so that it is known even if the rest hangs.
     pub(super) crash: Option<String>,
     /// What may keep the unit from starting, or from serving.
     pub(super) facts: Box<NodeFacts>,
@@ -55,7 +53,6 @@ impl EtcdFiles {
             layout.pod().is_none() && declared.deployment.is_none_or(|it| it == Deployment::Host);
         Self {
             certificates: CERTIFICATES.iter().filter_map(|it| settings.get(*it).cloned()).collect(),
-            exit: Vec::new(),
             unit: is_unit.then(|| layout.unit.clone()),
             needs: named_files(settings.iter().map(|(key, value)| (&**key, value.clone()))),
             data_dir: layout.data_dir.clone(),
@@ -71,7 +68,6 @@ impl EtcdFiles {
             settings.keys().into_iter().filter_map(|key| Some((key, settings.get(key)?)));
         Self {
             certificates: sections.owned("certificates").into_iter().collect(),
-            exit: sections.owned("crash"),
             unit: matches!(sections.lines("deployment"), [] | ["host", ""])
                 .then(|| layout.unit.clone()),
             needs: named_files(settings),
@@ -79,17 +75,12 @@ impl EtcdFiles {
         }
     }
 
-    /// Reads the certificates, the log of a crash, and the unit.
+    /// Reads the certificates and the unit.
     pub(super) fn inspect(&self, host: &Answers) -> Asked<Inspected> {
         let certificates = all(self.certificates.iter().map(|it| certificates::in_files(host, it)));
-        let crash = crash::read(host, &self.exit.iter().map(String::as_str).collect::<Vec<_>>());
         let of_unit =
             self.unit.as_ref().map_or(Ok(Inspected::default()), |it| self.of_unit(host, it))?;
-        Ok(Inspected {
-            certificates: certificates?.concat(),
-            crash: crash?.map(|it| it.error),
-            ..of_unit
-        })
+        Ok(Inspected { certificates: certificates?.concat(), ..of_unit })
     }
 
     fn of_unit(&self, host: &Answers, unit: &str) -> Asked<Inspected> {

@@ -1,7 +1,7 @@
 //! Probes etcd on one host: finds etcd's unit and paths (the layout), then runs one script that inspects them.
 
 use super::collector::Collector;
-use super::crash::ETCD_EXIT;
+use super::crash::{self, ETCD_EXIT};
 use super::credentials::Credentials;
 use super::etcd_files::{EtcdFiles, Inspected};
 use super::layout::configuration;
@@ -121,22 +121,28 @@ pub(super) async fn look(
     );
     let answer = answer?;
     late.extend(answer.unanswered);
-    let files = EtcdFiles::found(&Sections::parse(&answer.text)?, &layout);
+    let sections = Sections::parse(&answer.text)?;
+    let crash = collector.read(|host| crash::read(host, sections.lines("crash"))).await;
+    let crash = in_time(crash, &mut late)?.map(|it| it.error);
+    let files = EtcdFiles::found(&sections, &layout);
     let inspected = match early {
         Ok(_) if late.is_empty() => collector.read(|host| files.inspect(host)).await,
         early => early,
     };
-    let inspected = inspected.or_else(|error| {
-        late.extend(match error {
-            LookError::Unanswered(sections) => sections,
-            LookError::Transport(TransportError::Deadline { .. }) => vec!["files".to_owned()],
-            other => return Err(other),
-        });
-        Ok(Inspected::default())
-    })?;
+    let inspected = Inspected { crash, ..in_time(inspected, &mut late)? };
     let mut look = read(&answer.text, &layout.data_dir, answer.our_ms, inspected)?;
     look.etcd.layout = Some(Box::new(Layout { ca_key: look.ca_key.take(), ..layout }));
     Ok(Look { unanswered: late, ..look })
+}
+
+/// Returns what the collector has read. If it has timed out, adds what was late to `late`, and returns nothing instead.
+fn in_time<T: Default>(read: Result<T, LookError>, late: &mut Vec<String>) -> Result<T, LookError> {
+    match read {
+        Err(LookError::Unanswered(sections)) => late.extend(sections),
+        Err(LookError::Transport(TransportError::Deadline { .. })) => late.push("begin".to_owned()),
+        other => return other,
+    }
+    Ok(T::default())
 }
 
 /// Returns shell functions that print the paths where earlier runs may have left data. They cover paths both next to

@@ -125,7 +125,8 @@ impl Probe<'_> {
         // These commands need no layout, so they join the first batch.
         let _ = node::system::read(host);
         host.guess(|| self.node(likely, &Sections::default()).read(host));
-        let etcd_error = node::static_pods::etcd_error(host, likely, "");
+        // The prefix of a distribution's namespaces is not known yet.
+        let etcd_error = node::static_pods::etcd_error(host, likely, "*");
         let is_down = self.server_unit().map_or(Ok(false), |it| node::server::is_down(host, it));
         let mut running: Vec<&str> =
             node::processes::names(host)?.into_iter().map(|it| it.1).collect();

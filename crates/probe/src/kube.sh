@@ -9,6 +9,23 @@
 : inputs "${server_caches-} ${server_config-} ${server_containerd-} ${server_is_down-} ${server_kubelet_log-} ${server_pods-}"
 : inputs "${server_root-} ${server_stored-} ${server_unit-} ${server_without_etcd-} ${shared_balancer-}"
 
+# open_database PATH: prints the descriptors of a SQLite `database` and its `log`, each with `detached_` in front if it is
+# no longer at its path. They are compared at once, because the server reuses a descriptor that it has closed.
+open_database() {
+	real=$(readlink -f "$1") || real=$1
+	server_open_files | while read -r descriptor target; do
+		case $target in
+		*-shm | *'-shm (deleted)') continue ;;
+		*"/${1##*/}-wal"*) kind=log file=$real-wal ;;
+		*"/${1##*/}"*) kind=database file=$real ;;
+		*) continue ;;
+		esac
+		# shellcheck disable=SC3013 # every shell has -ef
+		[ "$descriptor" -ef "$file" ] || [ ! -e "$descriptor" ] || kind=detached_$kind
+		echo "|$kind $descriptor"
+	done
+}
+
 server_facts() {
 	section server
 	printf '|%s\n' "root $server_root" "config $server_config" "datastore $datastore" "born $server_born" "ca $server_ca" \
@@ -16,7 +33,7 @@ server_facts() {
 		"without_etcd $server_without_etcd"
 	[ -z "$server_is_down" ] || [ -z "$(server_token 2>/dev/null | tr -d '\0[:space:]')" ] || echo '|token yes'
 	for pod in $server_pods; do [ -n "$(server_pod_processes "$pod")" ] || echo "|stopped $pod"; done
-	case $datastore in sqlite*) server_open_files | sed 's/^/|open /' ;; esac
+	case $datastore in sqlite*) open_database "${datastore#* }" ;; esac
 }
 
 local_facts() {

@@ -14,6 +14,8 @@ use rrecover_state::layout::{
 };
 use rrecover_state::paths::{Deployment, EtcdPaths};
 
+/// The name under which the collector remembers what this layout has needed.
+const TOPIC: &str = "etcd";
 /// The longest chain of files that refer to each other.
 const MOST_REFERENCES: usize = 6;
 /// How much of a file is fetched before it is known not to be a binary, and how much after, in bytes.
@@ -43,7 +45,11 @@ pub async fn configuration(
     let may_be_pod =
         declared.unit == "etcd" && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
     let reader = |host: &Answers| {
-        host.as_last_time("etcd", || {
+        // On a host that is not known yet, asking for both saves a round trip.
+        if may_be_pod && host.is_first_time(TOPIC) {
+            let _ = kube_layout::read(host, &of_pods);
+        }
+        host.as_last_time(TOPIC, || {
             let kubernetes = || kube_layout::read(host, &of_pods).map_err(|_| Pending);
             let declared_pod = (may_be_pod && declared.deployment.is_some()).then(kubernetes);
             let mut facts = unit_facts(host, declared)?;

@@ -2,7 +2,7 @@
 
 use super::sections::{value, values};
 use rrecover_shell::adapt;
-use rrecover_state::kube::server::Datastore;
+use rrecover_state::kube::server::{Datastore, DeletedDatabase};
 
 /// Returns the script that defines the function `locate_server`, and those for the server's static pods.
 pub fn server_layout() -> String {
@@ -27,8 +27,8 @@ pub(super) struct ServerLayout<'a> {
     pub(super) has_token: bool,
     /// Its static pods that have no process.
     pub(super) stopped_pods: Vec<&'a str>,
-    /// The descriptor in `/proc` and the target of each file that it has open. Listed only with SQLite.
-    pub(super) open_files: Vec<(&'a str, &'a str)>,
+    /// The open files of its SQLite database, if one of them is no longer at its path.
+    pub(super) deleted: Option<DeletedDatabase>,
 }
 
 impl<'a> ServerLayout<'a> {
@@ -49,7 +49,7 @@ impl<'a> ServerLayout<'a> {
             without_etcd: !text("without_etcd").is_empty(),
             has_token: !text("token").is_empty(),
             stopped_pods: values(lines, "stopped").collect(),
-            open_files: values(lines, "open").filter_map(|it| it.split_once(' ')).collect(),
+            deleted: deleted(lines),
         }
     }
 
@@ -63,6 +63,16 @@ impl<'a> ServerLayout<'a> {
     pub(super) fn database(&self) -> Option<&'a str> {
         self.datastore.strip_prefix("sqlite ")
     }
+}
+
+/// Returns the server's open files, if one of them is no longer at its path.
+fn deleted(lines: &[&str]) -> Option<DeletedDatabase> {
+    let [database, log] = ["detached_database", "detached_log"].map(|it| value(lines, it));
+    database.or(log)?;
+    Some(DeletedDatabase {
+        database: database.or(value(lines, "database"))?.to_owned(),
+        log: log.or(value(lines, "log")).map(str::to_owned),
+    })
 }
 
 /// Only known schemes are named: the rest of an endpoint has the database's password.

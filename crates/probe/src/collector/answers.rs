@@ -12,13 +12,18 @@ use glob::{MatchOptions, Pattern};
 use indexmap::IndexSet;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// The lowest exit status with which a shell says that it could not run a tool.
 const NOT_RUN: i32 = 126;
 
 /// What each reader of [`Answers::as_last_time`] has needed, by host and topic.
-static LAST_TIME: Mutex<BTreeMap<(String, &str), IndexSet<Request>>> = Mutex::new(BTreeMap::new());
+type Needs = BTreeMap<(String, &'static str), IndexSet<Request>>;
+
+fn last_time() -> MutexGuard<'static, Needs> {
+    static NEEDS: Mutex<Needs> = Mutex::new(BTreeMap::new());
+    NEEDS.lock().unwrap_or_else(PoisonError::into_inner)
+}
 
 /// The answer will be in the next batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -106,6 +111,11 @@ impl Answers {
     /// Returns the paths that match, and pass `test` with this option.
     pub(crate) fn passing(&self, option: &'static str, pattern: &str) -> Asked<Vec<&str>> {
         Ok(self.get(Kind::Test(option), pattern)?.into_iter().map(|it| it.0).collect())
+    }
+
+    /// Returns the paths that a pattern stands for. Without a wildcard, that is the path itself, even if it is missing.
+    pub(crate) fn expanded<'a>(&'a self, pattern: &'a str) -> Asked<Vec<&'a str>> {
+        if pattern.contains('*') { self.passing("-e", pattern) } else { Ok(vec![pattern]) }
     }
 
     /// Whether a path passes `test` with this option.
@@ -207,6 +217,11 @@ impl Answers {
         self.is_guessing.set(was_guessing);
     }
 
+    /// Whether no reader of [`Self::as_last_time`] has finished with this topic on this host.
+    pub(crate) fn is_first_time(&self, topic: &'static str) -> bool {
+        !last_time().contains_key(&(self.host.clone(), topic))
+    }
+
     /// Runs `reader`, and asks at once for all that it has needed the last time on this host. So a host that has not
     /// changed takes one round trip.
     pub(crate) fn as_last_time<T, E>(
@@ -215,7 +230,6 @@ impl Answers {
         reader: impl FnOnce() -> Result<T, E>,
     ) -> Result<T, E> {
         let key = (self.host.clone(), topic);
-        let last_time = || LAST_TIME.lock().unwrap_or_else(PoisonError::into_inner);
         self.noted.replace(Some(IndexSet::new()));
         let (value, noted) = (reader(), self.noted.take().unwrap_or_default());
         if value.is_ok() {

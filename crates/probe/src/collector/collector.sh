@@ -34,10 +34,17 @@ capture() {
 }
 run() { capture timeout "$command_seconds" "$@"; }
 run_with_errors() { errors=1 && run "$@" && errors=5; }
-# `argument` has the arguments of grep, one on each line.
-run_filtered() {
-	# shellcheck disable=SC2086 # lines
-	output=$(set -f && command timeout "$command_seconds" "$@" </dev/null 2>/dev/null | grep -a $argument)
+# The lines of `argument` are regular expressions for the lines to keep and to drop, and how many lines to read, or 0.
+# Prints the last MiB, and 4 KiB of each line.
+run_log() {
+	output=$(command timeout "$command_seconds" "$@" </dev/null 2>/dev/null | filter=$argument awk '
+		BEGIN { split(ENVIRON["filter"], filter, "\n") }
+		$0 ~ filter[1] && $0 !~ filter[2] {
+			kept[++last] = substr($0, 1, 4096)
+			for (bytes += length(kept[last]); bytes > 1048576; kept[first] = "") bytes -= length(kept[++first])
+		}
+		NR == filter[3] { exit }
+		END { while (first < last) print kept[++first] }')
 	print_output $?
 }
 

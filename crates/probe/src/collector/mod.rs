@@ -13,7 +13,7 @@ mod unit;
 pub(crate) mod tests;
 
 pub(crate) use answers::{Answers, Asked, Pending, all};
-pub(crate) use request::Run;
+pub(crate) use request::{Log, Run};
 pub(crate) use status::Status;
 pub(crate) use unit::Properties;
 

@@ -43,10 +43,28 @@ pub(super) enum Kind {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Run {
     words: Vec<String>,
-    /// The arguments of a `grep` that the output passes through.
-    filter: Vec<String>,
+    log: Option<Log>,
     has_errors: bool,
     pub(super) is_required: bool,
+}
+
+/// Which lines of a log leave the host. The expressions are those of `awk`, without intervals.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub(crate) struct Log {
+    pub(crate) keep: &'static str,
+    pub(crate) drop: &'static str,
+    /// How many lines are read from the start; 0 for all.
+    pub(crate) first: usize,
+}
+
+impl Log {
+    /// Every line, except a kubelet's error that prints a whole container: its environment may have secrets.
+    pub(crate) const ALL: Self = Self { keep: "^", drop: "&Container[{]", first: 0 };
+
+    /// Those of [`Self::ALL`] that match.
+    pub(crate) const fn matching(keep: &'static str) -> Self {
+        Self { keep, ..Self::ALL }
+    }
 }
 
 impl Run {
@@ -58,7 +76,7 @@ impl Run {
     /// Returns the command that runs the binary at `path`.
     pub(crate) fn of(path: &str) -> Self {
         let words = Some(path.to_owned()).into_iter().filter(|it| !it.is_empty()).collect();
-        Self { words, filter: Vec::new(), has_errors: false, is_required: false }
+        Self { words, log: None, has_errors: false, is_required: false }
     }
 
     /// Appends arguments.
@@ -67,9 +85,9 @@ impl Run {
         self
     }
 
-    /// Leaves on the host what `grep` with these arguments does not print. The exit status is then that of `grep`.
-    pub(crate) fn filtered(self, arguments: &[&str]) -> Self {
-        Self { filter: arguments.iter().map(ToString::to_string).collect(), ..self }
+    /// Takes the output as a log, of which at most the last MiB is fetched. The exit status is then unknown.
+    pub(crate) fn log(self, log: Log) -> Self {
+        Self { log: Some(log), ..self }
     }
 
     /// Adds standard error to the output.
@@ -177,8 +195,8 @@ impl Kind {
             Self::Directory => (String::new(), paths("-d", "directories")),
             Self::Binary => (String::new(), "print_binaries".to_owned()),
             Self::Unit => (PROPERTIES.to_owned(), "print_units".to_owned()),
-            Self::Run(Run { filter, .. }) if !filter.is_empty() => {
-                (filter.join("\n"), "run_filtered".to_owned())
+            Self::Run(Run { log: Some(Log { keep, drop, first }), .. }) => {
+                (format!("{keep}\n{drop}\n{first}"), "run_log".to_owned())
             }
             Self::Run(Run { has_errors: true, .. }) => {
                 (String::new(), "run_with_errors".to_owned())

@@ -1,6 +1,6 @@
 //! Tests the collector on this machine.
 
-use super::{Answers, Asked, Collector, Run, all};
+use super::{Answers, Asked, Collector, Log, Run, all};
 use crate::{LookError, ProbeLimits};
 use rrecover_ssh::{Connection, LocalConnection};
 use std::cell::Cell;
@@ -153,6 +153,25 @@ async fn independent_requests_share_a_round_trip_and_a_pattern_answers_for_its_p
             expected
         );
     }
+}
+
+#[tokio::test]
+async fn a_log_is_filtered_and_bounded_on_the_host() {
+    let long = format!("E1 {}\n", "x".repeat(16 << 10)).repeat(300);
+    let place = Directory::with(&[(
+        "log",
+        &format!("E0 first\n{long}I2 routine\nE3 &Container{{Env:secret}}\nE4 last"),
+    )]);
+    let lines = async |log| {
+        place
+            .read(|host| {
+                Ok(host.run(Run::new("cat").with([place.path("log")]).log(log))?.lines.to_vec())
+            })
+            .await
+    };
+    let errors = lines(Log::matching("^E")).await;
+    assert_eq!((errors.len(), errors[254].len(), &*errors[255]), (256, 4096, "E4 last"));
+    assert_eq!(lines(Log { first: 1, ..Log::ALL }).await, ["E0 first"]);
 }
 
 #[tokio::test]

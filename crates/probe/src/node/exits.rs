@@ -2,7 +2,7 @@
 
 use super::processes::Clock;
 use super::shortened;
-use crate::collector::{Answers, Asked, Run, Status, all};
+use crate::collector::{Answers, Asked, Log, Run, Status, all};
 use crate::scrubber::redact_quote;
 use regex::regex;
 use rrecover_formats::log;
@@ -54,8 +54,9 @@ fn borrowed(lines: &[String]) -> Vec<&str> {
 /// Returns the last failure of a unit; `None` if its log shows none.
 pub(crate) fn of_unit(host: &Answers, name: &str) -> Asked<Option<Exit>> {
     let log = Run::new("journalctl -n 2000 --no-pager -o cat -u").with([name]);
-    let information = r#"^(I[0-9]{4} |time="[^"]*" level=info|[{]"level":"info")"#;
-    let log = essential(host.run(log.filtered(&["-vE", information]))?.lines);
+    let information =
+        r#"&Container[{]|^(I[0-9][0-9][0-9][0-9] |time="[^"]*" level=info|[{]"level":"info")"#;
+    let log = essential(host.run(log.log(Log { drop: information, ..Log::ALL }))?.lines);
     let exit = in_unit_log(&borrowed(&log));
     exit.map(|it| with_killer(host, it, &format!("/{name}.service,"))).transpose()
 }
@@ -101,7 +102,7 @@ fn with_killer(host: &Answers, exit: Exit, cgroup: &str) -> Asked<Exit> {
         return Ok(exit);
     }
     let logs = ["dmesg", "journalctl -k -n 2000 --no-pager -o cat"];
-    let logs = all(logs.map(|it| host.run(Run::new(it).filtered(&["-o", "oom-kill:.*"]))))?;
+    let logs = all(logs.map(|it| host.run(Run::new(it).log(Log::matching("oom-kill:")))))?;
     let is_own = |report: &&String| {
         field(report, "task_memcg=").is_some_and(|it| format!("{it},").contains(cgroup))
     };
@@ -172,7 +173,7 @@ impl Attempt {
         let Some(file) = host.status(path)? else { return Ok(None) };
         let id = links?.into_iter().find(|it| it.1.id == file.id).map(|it| container_id(it.0));
         let status = id.map_or(Ok(Value::Null), |id| runtime.status(host, id));
-        let log = host.run(Run::new("tail -n 2000 --").with([path]));
+        let log = host.run(Run::new("tail -n 2000 --").with([path]).log(Log::ALL));
         let status = status?;
         let exit = in_container_log(&status, &borrowed(&essential(log?.lines)));
         let has_reason = status["Reason"].as_str().is_some_and(|it| !it.is_empty());

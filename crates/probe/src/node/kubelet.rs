@@ -2,7 +2,7 @@
 
 use super::inputs::paths_in;
 use super::{binaries, last, service, shortened};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use indexmap::IndexMap;
 use regex::regex;
 use rrecover_state::kube::kubeconfig;
@@ -45,7 +45,7 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout, files: Service) -> Asked
 /// Returns the flags that the kubelet does not know. It exits at the first, and its help omits hidden flags, so each is tried.
 fn unknown_flags(host: &Answers, layout: &KubeLayout) -> Asked<Vec<String>> {
     let log = Run::new("journalctl -u kubelet -n 400 --no-pager -o cat")
-        .filtered(&["-F", "unknown flag"]);
+        .log(Log::matching("unknown flag"));
     let is_logged = !host.run(log)?.lines.is_empty();
     let Some(binary) = binaries::find(host, layout, UNIT)?.filter(|_| is_logged) else {
         return Ok(Vec::new());
@@ -65,11 +65,11 @@ fn unknown_flags(host: &Answers, layout: &KubeLayout) -> Asked<Vec<String>> {
 /// Returns the lines with the running kubelet's latest errors. They are not redacted yet.
 pub(super) fn errors(host: &Answers) -> Asked<Vec<String>> {
     let Some(pid) = host.unit(UNIT)?.pid() else { return Ok(Vec::new()) };
-    let log = |period: &str, regex: &str| {
+    let log = |period: &str, regex| {
         let command = format!(
             "journalctl _SYSTEMD_UNIT=kubelet.service _PID={pid} {period} -n 600 --no-pager -o cat"
         );
-        host.run(Run::new(&command).filtered(&["-E", regex]))
+        host.run(Run::new(&command).log(Log::matching(regex)))
     };
     // After a failed pull, as after a crash, a pod that has run before waits for up to five minutes.
     let earlier = log("--since=-6min --until=-3min", "^[EF][0-9].*Error syncing pod");
@@ -77,15 +77,10 @@ pub(super) fn errors(host: &Answers) -> Asked<Vec<String>> {
     Ok(latest(earlier?.lines.iter().chain(recent?.lines)))
 }
 
-/// Whether a line is an error of klog. One that prints a whole container does not count: its environment may have secrets.
-pub(super) fn is_error(line: &str) -> bool {
-    regex!("^[EF][0-9]").is_match(line) && !line.contains("&Container{")
-}
-
 /// Returns the latest error from each place in the kubelet's code, for each pod or manifest, oldest first.
 fn latest<'a>(lines: impl Iterator<Item = &'a String>) -> Vec<String> {
     let (mut errors, mut back_offs) = (IndexMap::<_, &str>::new(), HashMap::new());
-    for line in lines.filter(|it| is_error(it)) {
+    for line in lines {
         let subject = regex!(r#"pod="[^"]*"|[a-z-]*\.yaml"#).find(line).map(|it| it.as_str());
         let key = (line.split_whitespace().nth(3), subject);
         let is_after_pull =
@@ -118,9 +113,9 @@ mod tests {
         };
         let back_off =
             |seconds: u8| line(&format!(r#"CrashLoopBackOff: \"back-off {seconds}s restarting"#));
-        let (pull, secret) = (line("ErrImagePull"), line("&Container{Env:secret}"));
+        let pull = line("ErrImagePull");
         let latest = |lines: &[String]| super::latest(lines.iter());
-        let waiting = [pull.clone(), back_off(10), back_off(10), secret];
+        let waiting = [pull.clone(), back_off(10), back_off(10)];
         assert_eq!(latest(&waiting), [pull]);
         assert_eq!(latest(&[&waiting[..], &[back_off(20)]].concat()), [back_off(20)]);
     }

@@ -19,7 +19,7 @@ use crate::collector::{Answers, Asked, Properties, all};
 use crate::scrubber::redact_quote;
 use crate::server::ServerLayout;
 use indexmap::IndexMap;
-use processes::{Clock, Components};
+use processes::Components;
 use rrecover_formats::log;
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::facts::{NodeFacts, SystemFacts};
@@ -66,8 +66,7 @@ impl Node<'_> {
             (self.facts(host), self.disks(host), static_pods::logs(host, layout, prefix));
         let (certificates, features) =
             (certificates::read(host, &self.certificates), self.features(host));
-        let (clock, components) =
-            (Clock::read(host), Components::read(host, self.adaptation.api_server_process));
+        let components = Components::read(host, self.adaptation.api_server_process);
         let [rebuilding, joining] =
             ["rebuilding", "joining"].map(|it| host.exists(&format!("/var/lib/rrecover/{it}")));
         let (uname, kubelet, runtime) =
@@ -87,7 +86,7 @@ impl Node<'_> {
             runtime: runtime?,
             disks: disks?,
             manifests: layout.distinct_pods().filter_map(Manifest::of).collect(),
-            processes: components?.starts(clock?.now),
+            processes: components?.starts(),
             logs: logs?,
             certificates,
             api: None,

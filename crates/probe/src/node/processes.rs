@@ -97,21 +97,30 @@ pub(crate) fn is_isolated(host: &Answers, pid: u32) -> Asked<bool> {
     Ok(own?.zip(its?).is_some_and(|(own, its)| own.id != its.id))
 }
 
-/// The processes of Kubernetes and of the API endpoint, each with its age in seconds.
-pub(crate) struct Components<'a>(Vec<(&'a str, i64)>);
+/// The processes of Kubernetes and of the API endpoint.
+pub(crate) struct Components<'a>(Vec<Component<'a>>);
+
+struct Component<'a> {
+    name: &'a str,
+    /// For how many seconds it has run.
+    age: i64,
+    /// When it started, in seconds since 1970.
+    started: i64,
+}
 
 impl<'a> Components<'a> {
     /// `other` is a distribution's own name for the API server.
     pub(crate) fn read(host: &'a Answers, other: &str) -> Asked<Self> {
         let component = |(pid, name): (u32, &'a str)| {
-            let age = age(host, pid);
+            let (age, started) = (age(host, pid), started(host, pid));
             let is_isolated =
                 if name.starts_with("kube-") { is_isolated(host, pid) } else { Ok(false) };
             // Calico's `kube-controllers` is truncated to the same name as the controller manager.
             let is_calico = name == "kube-controller"
                 && host.contains(&["-aF", "kube-controllers"], &format!("/proc/{pid}/cmdline"))?;
             let is_foreign = is_isolated? || is_calico;
-            Ok(age?.filter(|_| !is_foreign).map(|age| (name, age)))
+            let times = age?.zip(started?).filter(|_| !is_foreign);
+            Ok(times.map(|(age, started)| Component { name, age, started }))
         };
         let watched =
             names(host)?.into_iter().filter(|it| WATCHED.contains(&it.1) || it.1 == other);
@@ -119,9 +128,7 @@ impl<'a> Components<'a> {
     }
 
     fn has_run(&self, pod: &str, seconds: i64) -> bool {
-        self.0
-            .iter()
-            .any(|(name, age)| *name == pod.trim_end_matches("-manager") && *age >= seconds)
+        self.0.iter().any(|it| it.name == pod.trim_end_matches("-manager") && it.age >= seconds)
     }
 
     /// Whether the process of a static pod exists.
@@ -140,11 +147,11 @@ impl<'a> Components<'a> {
     }
 
     /// Returns when the oldest process of each name started, in seconds since 1970.
-    pub(super) fn starts(&self, now: i64) -> IndexMap<String, i64> {
+    pub(super) fn starts(&self) -> IndexMap<String, i64> {
         let mut starts: IndexMap<String, i64> = IndexMap::new();
-        for (name, age) in &self.0 {
-            let first = starts.entry((*name).to_owned()).or_insert(now - age);
-            *first = (now - age).min(*first);
+        for Component { name, started, .. } in &self.0 {
+            let first = starts.entry((*name).to_owned()).or_insert(*started);
+            *first = *started.min(first);
         }
         starts
     }

@@ -1,7 +1,7 @@
 //! Reads the container runtime's service, and asks the runtime what it lacks to start a container.
 
 use super::{binaries, quoted, service};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use regex::regex;
 use rrecover_state::kube::facts::CriFacts;
 use rrecover_state::kube::service::Service;
@@ -91,8 +91,8 @@ fn cri_error<'a>(host: &'a Answers, unit: &str, crictl: Run) -> Asked<Option<&'a
     }
     // containerd keeps running without its CRI plugin, and only the start of its own log says why.
     let log = format!("journalctl _PID={} -b --no-pager -o cat", host.unit(unit)?.get("MainPID"));
-    let log = host.run(Run::new(&log).filtered(&["-m", "500", "^"]))?.lines;
-    let own = log.iter().find(|it| regex!("(?i)failed to load plugin.*cri").is_match(it));
+    let plugin = Log { first: 500, ..Log::matching("[Ff]ailed to load plugin.*(cri|CRI)") };
+    let own = host.run(Run::new(&log).log(plugin))?.lines.first();
     Ok(Some(own.or(answer.lines.last()).map_or("no answer in time", String::as_str)))
 }
 

@@ -2,17 +2,16 @@
 
 use super::exits::{self, Attempt, Runtime};
 use super::inputs::Inputs;
-use super::kubelet::{MOST_ERRORS, is_error};
+use super::kubelet::MOST_ERRORS;
 use super::processes::Clock;
 use super::{last, own_state, quoted, runtime, service, shortened, system};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::server::{ServerLayout, datastore};
 use indexmap::IndexMap;
 use regex::regex;
-use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::facts::{CriFacts, InputFacts, NodeFacts};
 use rrecover_state::kube::own_state::Kind;
-use rrecover_state::kube::server::{DeletedDatabase, PodFailure, ServerFacts};
+use rrecover_state::kube::server::{PodFailure, ServerFacts};
 use rrecover_state::layout::KubeLayout;
 
 /// A server on a host.
@@ -38,14 +37,10 @@ impl Server<'_> {
         let read_only = system::read_only(host, &found.directories());
         let listeners =
             if host.unit(unit)?.is_failing() { system::listeners(host) } else { Ok(Vec::new()) };
-        let (born, deleted, own_state) =
-            (host.status(found.born), self.deleted(), self.own_state());
+        let (born, own_state) = (host.status(found.born), self.own_state());
         let (has_data, has_ca) =
             (host.passes("-s", found.database().unwrap_or_default()), host.passes("-s", found.ca));
-        let config = all(found
-            .config
-            .iter()
-            .map(|it| if it.contains('*') { host.passing("-e", it) } else { Ok(vec![*it]) }));
+        let config = all(found.config.iter().map(|it| host.expanded(it)));
         let mut files = service::files(host, unit)?;
         files.reads.extend(config?.concat().into_iter().map(str::to_owned));
         let others = Vec::from_iter(has_ca?.then(|| found.ca.to_owned()));
@@ -60,7 +55,7 @@ impl Server<'_> {
             errors: errors?,
             born: born?.map(|it| it.written),
             created: None,
-            deleted: deleted?,
+            deleted: found.deleted.clone(),
             has_token: found.has_token,
             integrity: None,
             without_etcd: found.without_etcd,
@@ -89,41 +84,13 @@ impl Server<'_> {
         let runtime_database = found.containerd.map_or(Ok(None), |directories| {
             let log =
                 Run::new("tail -n 3000 --").with([format!("{}/containerd.log", directories[0])]);
-            own_state::runtime_database(host, host.run(log)?.lines, directories)
+            own_state::runtime_database(host, host.run(log.log(Log::ALL))?.lines, directories)
         })?;
         Ok(NodeFacts {
             inputs: InputFacts { state_files: state_files?, ..InputFacts::default() },
             cri: CriFacts { runtime_database, ..CriFacts::default() },
             ..NodeFacts::default()
         })
-    }
-
-    /// Returns the open files of its SQLite database, if one of them is no longer at its path.
-    fn deleted(&self) -> Asked<Option<DeletedDatabase>> {
-        let (host, Some(path)) = (self.host, self.found.database()) else { return Ok(None) };
-        let (name, log_name) =
-            (format!("/{}", file_name(path)), format!("/{}-wal", file_name(path)));
-        let open = self.found.open_files.iter().filter(|(_, target)| {
-            target.contains(&name) && !target.trim_end_matches(" (deleted)").ends_with("-shm")
-        });
-        let real = host
-            .run(Run::new("readlink -f").with([path]))
-            .map(|it| it.lines.first().map_or(path, String::as_str));
-        let open = all(open.map(|(descriptor, target)| {
-            let (status, is_log) = (host.status(descriptor), target.contains(&log_name));
-            let file = host.status(&format!("{}{}", real?, if is_log { "-wal" } else { "" }))?;
-            Ok((
-                *descriptor,
-                is_log,
-                status?.is_some_and(|it| file.is_none_or(|file| file.id != it.id)),
-            ))
-        }))?;
-        // Of several descriptors, the first counts that is no longer at its path.
-        let descriptor = |is_log| {
-            Some(open.iter().filter(|it| it.1 == is_log).min_by_key(|it| !it.2)?.0.to_owned())
-        };
-        let database = descriptor(false).filter(|_| open.iter().any(|it| it.2));
-        Ok(database.map(|database| DeletedDatabase { database, log: descriptor(true) }))
     }
 
     /// Returns the running process's latest error of each kind. Some that it retries for ever are logged as
@@ -136,7 +103,7 @@ impl Server<'_> {
             self.unit
         );
         let log = Run::new(&log)
-            .filtered(&["-E", r#"^[EF][0-9]|level=error|msg="(Failed to|Waiting .*: |Error: )"#]);
+            .log(Log::matching(r#"^[EF][0-9]|level=error|msg="(Failed to|Waiting .*: |Error: )"#));
         let mut errors = IndexMap::new();
         for line in self.host.run(log)?.lines.iter().map(String::as_str).chain(of_kubelet?) {
             let is_retry = regex!(r#"msg="(Failed to|Waiting .*: |Error: )"#).is_match(line);
@@ -145,9 +112,8 @@ impl Server<'_> {
             } else {
                 line.to_owned()
             };
-            let is_routine =
-                regex!(r"&Container\{|Failed to set sysctl| 503 response to ").is_match(&line);
-            if !is_routine && (is_error(&line) || line.contains("level=error")) {
+            let is_routine = regex!(r"Failed to set sysctl| 503 response to ").is_match(&line);
+            if !is_routine && regex!("^[EF][0-9]|level=error").is_match(&line) {
                 let (skipped, count) = if line.starts_with("time=") { (2, 3) } else { (3, 1) };
                 let key: String = line.split_whitespace().skip(skipped).take(count).collect();
                 errors.shift_remove(&key);
@@ -163,8 +129,9 @@ impl Server<'_> {
         if self.found.kubelet_log.is_empty() {
             return Ok(Vec::new());
         }
-        let log =
-            Run::new("tail -n 3000 --").with([self.found.kubelet_log]).filtered(&["^[EF][0-9]"]);
+        let log = Run::new("tail -n 3000 --")
+            .with([self.found.kubelet_log])
+            .log(Log::matching("^[EF][0-9]"));
         let (lines, clock) = (self.host.run(log), Clock::read(self.host)?);
         let local = |ago: i64, format: &str| {
             let time = jiff::Timestamp::from_second(clock.now + clock.utc_offset - ago);
@@ -173,12 +140,7 @@ impl Server<'_> {
         let period = local(minutes * 60, "%m%d %T")..local(0, "%m%d 24");
         let is_recent =
             |line: &str| line.get(1..14).is_some_and(|at| period.contains(&at.to_owned()));
-        Ok(lines?
-            .lines
-            .iter()
-            .filter(|it| is_error(it) && is_recent(it))
-            .map(|it| shortened(it, 1200))
-            .collect())
+        Ok(lines?.lines.iter().filter(|it| is_recent(it)).map(|it| shortened(it, 1200)).collect())
     }
 
     /// Returns why each static pod that should run does not, if it has shown an error.
@@ -224,5 +186,60 @@ impl Server<'_> {
                 log: it.log,
             })
         }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::collector::tests::Directory;
+
+    /// The server's directory is a stand-in, on a host whose time is 12:00 on January 9, two hours ahead of UTC.
+    #[tokio::test]
+    async fn a_stopped_pod_has_the_recent_error_of_its_kubelet_or_else_that_of_its_container() {
+        let error = |time: &str, pod: &str, text: &str| {
+            format!(
+                "E0109 {time}.1 7 pod_workers.go:1] \"Error syncing pod\" err=\"{text}\" pod=\"kube-system/{pod}-node1\"\n"
+            )
+        };
+        let kubelet = [
+            error("11:50:00", "kube-scheduler", "too old"),
+            error("11:58:00", "kube-apiserver", "no such image"),
+            error("11:59:00", "etcd", "CrashLoopBackOff"),
+            error("11:59:00", "without-manifest", "no such image"),
+        ];
+        let place = Directory::with(&[
+            ("kubelet.log", &kubelet.concat()),
+            ("agent/pod-manifests/etcd.yaml", ""),
+            ("agent/pod-manifests/kube-apiserver.yaml", ""),
+            ("agent/pod-manifests/kube-scheduler.yaml", ""),
+            (
+                "kube-system_etcd-node1_1/etcd/3.log",
+                "2027-01-09T10:00:00Z stderr F panic: bad page\n",
+            ),
+        ]);
+        place.tool("date", "echo 1799488800:+0200");
+        place.tool("systemctl", r"printf 'Id=server.service\nMainPID=7\n'");
+        let mut layout = KubeLayout::usual();
+        layout.pod_log_dir.value = place.root().to_owned();
+        let found = ServerLayout {
+            root: place.root(),
+            kubelet_log: &place.path("kubelet.log"),
+            stopped_pods: vec!["etcd", "kube-apiserver", "kube-scheduler", "without-manifest"],
+            ..ServerLayout::default()
+        };
+        let pods = place
+            .read(|host| {
+                Server { host, layout: &layout, unit: "server", found: &found }.failing_pods()
+            })
+            .await;
+        assert_eq!(Vec::from_iter(pods.keys()), ["etcd", "kube-apiserver"]);
+        assert_eq!(pods["etcd"].error, "etcd exits: panic: bad page");
+        let PodFailure { error, log } = &pods["kube-apiserver"];
+        assert!(
+            error.starts_with("the kubelet cannot start") && error.contains("no such image"),
+            "{error}"
+        );
+        assert_eq!(log, found.kubelet_log);
     }
 }

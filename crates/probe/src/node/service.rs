@@ -7,18 +7,17 @@ use rrecover_state::kube::service::Service;
 /// Returns only the files that a unit names. They are known a round trip before the rest.
 pub(crate) fn files(host: &Answers, name: &str) -> Asked<Service> {
     let unit = host.unit(name)?;
-    let environment =
-        |required| unit.environment_files().filter(move |it| it.1 == required).map(|it| it.0);
-    let needs =
-        unit.binary().into_iter().flat_map(|it| std::iter::once(it).chain(environment(true)));
-    let reads = unit.fragment().into_iter().chain(unit.drop_ins());
+    let environment = |required| {
+        let patterns = unit.environment_files().filter(|it| it.1 == required);
+        all(patterns.map(|it| host.expanded(it.0))).map(|it| it.concat())
+    };
+    let (required, optional) = (environment(true), environment(false)?);
+    let required = required?;
+    let needs = unit.binary().map_or_default(|it| [&[it], &required[..]].concat());
+    let reads = unit.fragment().into_iter().chain(unit.drop_ins()).chain(required).chain(optional);
     Ok(Service {
-        needs: needs.map(str::to_owned).collect(),
-        reads: reads
-            .chain(environment(true))
-            .chain(environment(false))
-            .map(str::to_owned)
-            .collect(),
+        needs: needs.into_iter().map(str::to_owned).collect(),
+        reads: reads.map(str::to_owned).collect(),
         ..Service::default()
     })
 }
@@ -56,4 +55,23 @@ pub(super) fn with_exit(host: &Answers, name: &str, files: Service) -> Asked<Ser
     }
     let exit = exits::of_unit(host, name)?;
     Ok(Service { restarts: unit.restarts(), exit, ..service? })
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::collector::tests::Directory;
+
+    #[tokio::test]
+    async fn a_wildcard_stands_for_the_environment_files_that_it_matches() {
+        let place = Directory::with(&[("a.env", ""), ("b.env", "")]);
+        let files = ["*.env", "missing"]
+            .map(|it| format!("'EnvironmentFiles={} (ignore_errors=no)'", place.path(it)));
+        place.tool(
+            "systemctl",
+            &format!(r"printf '%s\n' 'ExecStart={{ path=/binary ; }}' {}", files.join(" ")),
+        );
+        let needs = place.read(|host| super::files(host, "any")).await.needs;
+        assert_eq!(needs[0], "/binary");
+        assert_eq!(needs[1..], ["a.env", "b.env", "missing"].map(|it| place.path(it)));
+    }
 }

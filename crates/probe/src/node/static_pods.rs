@@ -3,10 +3,11 @@
 use super::exits::{self, Attempt, CONTAINER_LINKS, Runtime, container_id};
 use super::processes::{self, Components};
 use super::{runtime, shortened};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::manifest::{CONTROL_PLANE, manifest};
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
+use regex::regex;
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::facts::PodFacts;
 use rrecover_state::kube::last_ran::Container;
@@ -92,10 +93,13 @@ pub(crate) fn etcd_error(
     if host.contains(&["-aF", "Serving securely"], log)? || components?.is_settled(pod) {
         return Ok(None);
     }
-    let error = r#"transport: (Error while dialing|authentication handshake failed)[^"]*"#;
-    let errors = host.run(Run::new("tail -n 5000 --").with([log]).filtered(&["-oE", error]))?.lines;
-    let error = errors.iter().rfind(|it| !it.contains("cancel"));
-    Ok(error.map(|it| redact_quote(it.trim_start_matches("transport: "))))
+    let errors =
+        host.run(Run::new("tail -n 5000 --").with([log]).log(Log::matching("transport: ")))?.lines;
+    let error =
+        regex!(r#"transport: ((?:Error while dialing|authentication handshake failed)[^"]*)"#);
+    let errors =
+        errors.iter().flat_map(|it| error.captures_iter(it)).map(|it| it.extract::<1>().1[0]);
+    Ok(errors.filter(|it| !it.contains("cancel")).last().map(redact_quote))
 }
 
 /// Returns the manifests that kubeadm saved before its last upgrade.

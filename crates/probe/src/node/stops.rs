@@ -1,7 +1,7 @@
 //! Finds the control plane's containers that the kubelet keeps stopping. By default, it logs no failed probe.
 
 use super::{binaries, shortened};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::manifest::CONTROL_PLANE;
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
@@ -16,7 +16,7 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout) -> Asked<IndexMap<String
         Run::new("journalctl -u containerd -u kubelet --since=-30min -n 20000 --no-pager -o cat");
     let events = "CreateContainer within sandbox|StopContainer for|Probe failed";
     let curl = binaries::find(host, layout, "curl");
-    let mut stops = count(host.run(log.filtered(&["-E", events]))?.lines);
+    let mut stops = count(host.run(log.log(Log::matching(events)))?.lines);
     let Some(curl) = curl? else { return Ok(stops) };
     let probes = layout.pod_probes().into_iter().filter(|(pod, _)| stops.contains_key(*pod));
     let failures = all(probes.map(|(pod, url)| {

@@ -1,7 +1,7 @@
 //! Reads the facts about a host's operating system.
 
 use super::processes::Clock;
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use indexmap::IndexMap;
 use regex::regex;
 use rrecover_state::kube::facts::{Listener, SystemFacts};
@@ -99,7 +99,7 @@ fn mounted<'a>(host: &'a Answers, points: Vec<&str>) -> Asked<Vec<&'a str>> {
 fn upgrades(host: &Answers) -> Asked<Vec<(i64, String)>> {
     let logs = Run::new("tail -q -n 2000 /var/log/dpkg.log /var/log/dnf.rpm.log");
     let related = " (upgrade|Upgrade:) (kube|containerd|cri-|runc|docker|etcd)";
-    let lines = host.run(logs.filtered(&["-E", related]))?.lines;
+    let lines = host.run(logs.log(Log::matching(related)))?.lines;
     Ok(super::last(lines, 3).iter().filter_map(|it| upgrade(it)).collect())
 }
 

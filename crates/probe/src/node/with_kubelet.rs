@@ -3,7 +3,7 @@
 use super::inputs::{Inputs, paths_in};
 use super::processes::Components;
 use super::{kubelet, own_state, quoted, runtime, service, static_pods, stops, system};
-use crate::collector::{Answers, Asked, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::manifest::CONTROL_PLANE;
 use indexmap::IndexMap;
 use rrecover_state::kube::facts::{CriFacts, InputFacts, NodeFacts, PodFacts, SystemFacts};
@@ -88,7 +88,9 @@ fn cri(
         .iter()
         .any(|it| it.contains("CreatePodSandbox") || it.contains("CreateContainerError"));
     if unit == "containerd" && (is_failing || has_failed_start) {
-        let log = host.run(Run::new("journalctl -u containerd -n 3000 --no-pager -o cat"))?.lines;
+        let log = host
+            .run(Run::new("journalctl -u containerd -n 3000 --no-pager -o cat").log(Log::ALL))?
+            .lines;
         facts.runtime_database =
             own_state::runtime_database(host, log, [&layout.runtime_root, &layout.runtime_state])?;
     }
