@@ -27,7 +27,7 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<N
     let cri = unit.and_then(|it| cri(host, layout, it, errors));
     let system = system(host, layout, cri.as_ref().map(|it| it.1).map_err(|it| *it));
 
-    // What is pending here is pending below too. Meanwhile, the files that are known are fetched.
+    // The files that are known are fetched even while a service is pending. The result waits for all of them.
     let of_saved =
         saved.iter().flatten().flat_map(|it| paths_in(&it.text).chain([it.path.clone()]));
     let files = Inputs {

@@ -108,7 +108,8 @@ async fn an_address_that_the_host_does_not_have_is_refused_before_anybody_listen
     let refused = task(&context, "etcd_address", args).await.unwrap_err().to_string();
     let reason = "node2 does not have the address 10.0.0.9; it has 10.0.0.2. No member was added";
     assert!(refused.starts_with(reason), "{refused}");
-    assert_eq!(host.sent().len(), 3, "only the layouts of etcd and Kubernetes, and its addresses");
+    let others = host.sent().into_iter().filter(|it| !it.script.contains("with_paths"));
+    assert_eq!(others.count(), 1, "besides the layout, only its addresses are read");
 }
 
 #[tokio::test]
