@@ -154,13 +154,13 @@ async fn slow_hosts_are_waited_for_and_what_hangs_is_unknown(version: EtcdVersio
     }
     let seen = diagnosed(&lab, &["--probe-timeout", "10"]);
     assert_eq!(seen["diagnosis"]["quorum"]["present"], true, "{seen}");
-    assert_eq!(seen["status"]["hosts"]["node1"]["unanswered"][0], "data");
+    assert_eq!(seen["status"]["hosts"]["node1"]["unanswered"][0], "df");
     assert_eq!(seen["severity"], "warning");
 
     for host in ALL {
         lab.exec(host, "systemctl stop etcd").await.unwrap();
     }
-    let refused = lab.recover(&["--probe-timeout", "10"]).exits(3).says("in section `data`");
+    let refused = lab.recover(&["--probe-timeout", "10"]).exits(3).says("in section `df`");
     assert!(!refused.stderr.contains("no data"), "{}", refused.stderr);
 }
 

@@ -1,16 +1,18 @@
-//! Inspects etcd's certificates, and the systemd unit that runs it.
+//! Inspects etcd's data, its certificates, the marks of earlier runs, and the systemd unit that runs it.
 
-use crate::certificates;
 use crate::collector::{Answers, Asked, Run, all};
+use crate::data_dir::DataPaths;
 use crate::node::inputs::{Inputs, paths_in};
 use crate::node::{service, system};
 use crate::sections::{Sections, value};
+use crate::{certificates, marks};
 use indexmap::IndexSet;
 use rrecover_state::env_file::EnvFile;
 use rrecover_state::kube::facts::NodeFacts;
 use rrecover_state::kube::status::Certificate;
-use rrecover_state::layout::Layout;
+use rrecover_state::layout::{KubeLayout, Layout};
 use rrecover_state::paths::{Deployment, EtcdPaths};
+use rrecover_state::status::{DataDir, RunMarks};
 
 /// The settings that name the certificates of a member and its CAs.
 const CERTIFICATES: [&str; 4] =
@@ -23,12 +25,25 @@ pub(super) struct EtcdFiles {
     unit: Option<String>,
     /// The files that the settings name, if they are paths of the host.
     needs: Vec<String>,
-    data_dir: String,
+    data: DataPaths,
+    /// The unit as the inventory has it, which marks are named after.
+    instance: String,
+    /// The directory of a server's own snapshots, if it is needed.
+    snapshots: Option<String>,
+    /// The directory of Kubernetes' configuration.
+    config_dir: String,
 }
 
 /// The results.
 #[derive(Debug, Default)]
 pub(super) struct Inspected {
+    /// The data directory, without the revision; `None` if it was not inspected in time.
+    pub(super) data: Option<DataDir>,
+    /// Whether it has any of a member's files.
+    pub(super) has_member: bool,
+    pub(super) marks: RunMarks,
+    /// The cluster tokens of restores.
+    pub(super) tokens: Vec<String>,
     pub(super) certificates: Vec<Certificate>,
     /// The error with which etcd has exited. It is read on its own, so that it is known even if the rest hangs.
     pub(super) crash: Option<String>,
@@ -55,12 +70,22 @@ impl EtcdFiles {
             certificates: CERTIFICATES.iter().filter_map(|it| settings.get(*it).cloned()).collect(),
             unit: is_unit.then(|| layout.unit.clone()),
             needs: named_files(settings.iter().map(|(key, value)| (&**key, value.clone()))),
-            data_dir: layout.data_dir.clone(),
+            data: DataPaths {
+                directory: layout.data_dir.clone(),
+                wal: layout.wal_dir.clone(),
+                is_wal_in_container: false,
+            },
+            instance: declared.unit.clone(),
+            snapshots: None,
+            config_dir: layout.kubernetes.as_ref().map_or_else(
+                || KubeLayout::from(declared).config_dir.value,
+                |it| it.config_dir.to_string(),
+            ),
         }
     }
 
-    /// Returns what `host.sh` has found.
-    pub(super) fn found(sections: &Sections<'_>, layout: &Layout) -> Self {
+    /// Corrects this with what `host.sh` has found.
+    pub(super) fn found(self, sections: &Sections<'_>, layout: &Layout) -> Self {
         let is_in_docker = value(sections.lines("tools"), "image").is_some();
         let settings =
             EnvFile::parse(&sections.text("config").filter(|_| !is_in_docker).unwrap_or_default());
@@ -71,16 +96,37 @@ impl EtcdFiles {
             unit: matches!(sections.lines("deployment"), [] | ["host", ""])
                 .then(|| layout.unit.clone()),
             needs: named_files(settings),
-            data_dir: layout.data_dir.clone(),
+            data: DataPaths {
+                wal: sections.owned("wal").pop(),
+                is_wal_in_container: sections.get("wal_in_container").is_some(),
+                ..self.data
+            },
+            instance: sections.owned("instance").pop().unwrap_or(self.instance),
+            snapshots: sections.owned("copies").pop().filter(|it| !it.is_empty()),
+            ..self
         }
     }
 
-    /// Reads the certificates and the unit.
+    /// Reads all of it.
     pub(super) fn inspect(&self, host: &Answers) -> Asked<Inspected> {
         let certificates = all(self.certificates.iter().map(|it| certificates::in_files(host, it)));
+        let (data, tokens) = (self.data.read(host), marks::tokens(host));
+        // Until a link is known, the marks are asked for as if there were none.
+        let target = self.data.target(host);
+        let directory = target.unwrap_or_default().unwrap_or(&self.data.directory);
+        let marks = marks::read(host, &self.instance, directory);
+        let copies = marks::copies(host, directory, self.snapshots.as_deref(), &self.config_dir);
         let of_unit =
             self.unit.as_ref().map_or(Ok(Inspected::default()), |it| self.of_unit(host, it))?;
-        Ok(Inspected { certificates: certificates?.concat(), ..of_unit })
+        let (data, has_member) = data?;
+        Ok(Inspected {
+            data: Some(data),
+            has_member,
+            marks: RunMarks { copies: copies?, ..marks? },
+            tokens: tokens?,
+            certificates: certificates?.concat(),
+            ..of_unit
+        })
     }
 
     fn of_unit(&self, host: &Answers, unit: &str) -> Asked<Inspected> {
@@ -100,7 +146,8 @@ impl EtcdFiles {
     }
 
     fn served_other_data(&self, host: &Answers, unit: &str) -> Asked<bool> {
-        let Some(born) = host.status(&format!("{}/member", self.data_dir))?.and_then(|it| it.born)
+        let Some(born) =
+            host.status(&format!("{}/member", self.data.directory))?.and_then(|it| it.born)
         else {
             return Ok(false);
         };

@@ -5,25 +5,20 @@ use super::crash::{self, ETCD_EXIT};
 use super::credentials::Credentials;
 use super::etcd_files::{EtcdFiles, Inspected};
 use super::layout::configuration;
-use super::node::system::file_system;
 use super::sections::{FrameError, Sections};
-use super::{CANDIDATES, ProbeHost, ProbeLimits, history, log, peer_port, script};
+use super::{CANDIDATES, ProbeHost, ProbeLimits, log, peer_port, script};
 use crate::etcd_json::snapshot_status;
-use indexmap::IndexMap;
 use rrecover_base::redact::Secret;
 use rrecover_shell::variables;
 use rrecover_ssh::{Connection, RunAs, TransportError};
 use rrecover_state::env_file::EnvFile;
 use rrecover_state::layout::Layout;
 use rrecover_state::paths::Deployment;
-use rrecover_state::status::LogFacts;
-use rrecover_state::status::PeerFacts;
-use rrecover_state::status::RunMarks;
-use rrecover_state::status::StoredFacts;
 use rrecover_state::status::{
-    DataContent, DataDir, EtcdConfig, EtcdHost, Leftover, LeftoverKind, LogSign, SalvageMarks,
-    Tools, Unit, beside_data,
+    DataContent, DataDir, EtcdConfig, EtcdHost, LogFacts, LogSign, PeerFacts, RunMarks,
+    StoredFacts, Tools, Unit, UnsafeSetting,
 };
+use rrecover_state::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
 const SCRIPT: &str = include_str!("host.sh");
 /// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.
@@ -102,12 +97,7 @@ pub(super) async fn look(
         "identifies=yes\n",
         &script::prelude(limits),
         &rrecover_shell::for_etcd(&layout, declared, &target.name),
-        &variables(&[
-            ("data", &*layout.data_dir),
-            ("pending", SalvageMarks::PENDING),
-            ("report", SalvageMarks::REPORT),
-        ]),
-        &left_places(),
+        &variables(&[("data", &layout.data_dir)]),
         CANDIDATES,
         ETCD_EXIT,
         &super::server_layout(),
@@ -124,10 +114,11 @@ pub(super) async fn look(
     let sections = Sections::parse(&answer.text)?;
     let crash = collector.read(|host| crash::read(host, sections.lines("crash"))).await;
     let crash = in_time(crash, &mut late)?.map(|it| it.error);
-    let files = EtcdFiles::found(&sections, &layout);
+    let files = expected.found(&sections, &layout);
     let inspected = match early {
-        Ok(_) if late.is_empty() => collector.read(|host| files.inspect(host)).await,
-        early => early,
+        Ok(_) if sections.get("data").is_some() => collector.read(|host| files.inspect(host)).await,
+        // Without the script's word on the write-ahead log, the data could seem damaged.
+        early => early.map(|it| Inspected { data: None, ..it }),
     };
     let inspected = Inspected { crash, ..in_time(inspected, &mut late)? };
     let mut look = read(&answer.text, &layout.data_dir, answer.our_ms, inspected)?;
@@ -145,16 +136,6 @@ fn in_time<T: Default>(read: Result<T, LookError>, late: &mut Vec<String>) -> Re
     Ok(T::default())
 }
 
-/// Returns shell functions that print the paths where earlier runs may have left data. They cover paths both next to
-/// and inside the data directory, because a disk may have been mounted or unmounted there since the run.
-fn left_places() -> String {
-    let of = |kind: LeftoverKind| {
-        let place = |mount_point| beside_data("\"$directory\"", mount_point, kind.word(), "*");
-        format!("left_{}() {{ printf '%s\\n' {} {}; }}\n", kind.word(), place(false), place(true))
-    };
-    of(LeftoverKind::Aside) + &of(LeftoverKind::Restored)
-}
-
 /// Parses the output of `host.sh`. `our_ms` is this machine's time midway between the first and last output line.
 pub(super) fn read(
     text: &str,
@@ -170,7 +151,13 @@ pub(super) fn read(
     let (unit, enabled) = unit(sections.lines("unit"));
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
     let (crash, database_damaged, log_signs) = failure(&sections, inspected.crash);
-    let data = data(sections.lines("data"), revision(&sections), data_dir);
+    let data_seen = inspected.data.is_some();
+    let mut data = inspected
+        .data
+        .unwrap_or_else(|| DataDir { path: data_dir.to_owned(), ..DataDir::default() });
+    if let DataContent::Present { revision, .. } = &mut data.content {
+        *revision = stored_revision(&sections);
+    }
     let is_usable = matches!(data.content, DataContent::Present { .. })
         && !database_damaged
         && !log_signs.contains(&LogSign::DiskBroken);
@@ -185,12 +172,12 @@ pub(super) fn read(
         enabled,
         running_for: running_for(sections.lines("unit")),
         facts: inspected.facts,
-        config: settings.as_ref().map(|settings| config(settings, &sections)),
+        config: settings.as_ref().map(|settings| config(settings, &sections, &inspected.tokens)),
         data,
         tools: tools(sections.lines("tools")),
         has_ca_key: sections.get("ca_key").is_some(),
         certificates: inspected.certificates,
-        unsafe_settings: history::unsafe_settings(&sections),
+        unsafe_settings: unsafe_settings(&sections, inspected.has_member),
         log: LogFacts {
             crash,
             signs: log_signs,
@@ -198,7 +185,7 @@ pub(super) fn read(
             slow_disk: log::slow_disk(&sections.lines("slow").concat()),
         },
         stored: StoredFacts { database_damaged, ..StoredFacts::default() },
-        marks: marks(&sections, is_usable),
+        marks: marks(&sections, inspected.marks, is_usable),
         peers: PeerFacts {
             key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
             ..PeerFacts::default()
@@ -215,25 +202,33 @@ pub(super) fn read(
         ca_key: sections.lines("ca_key").first().map(ToString::to_string),
         quota: settings.as_ref().map_or(0, quota),
         unanswered: Vec::new(),
-        data_seen: sections.get("data").is_some(),
+        data_seen,
     })
 }
 
-/// Parses what earlier runs have left. Copies of the data matter only if the host's own is not usable.
-fn marks(sections: &Sections<'_>, is_usable: bool) -> RunMarks {
+/// Completes what earlier runs have left. Copies of the data matter only if the host's own is not usable.
+fn marks(sections: &Sections<'_>, marks: RunMarks, is_usable: bool) -> RunMarks {
+    let needs_copies = !is_usable && sections.get("copies").is_some();
     RunMarks {
-        salvage_marks: history::salvage_marks(sections),
-        leftovers: leftovers(sections.lines("leftovers")),
-        restored: history::restored(sections.lines("restored")),
-        undone_by: sections.lines("undone").first().map(|run| (*run).to_owned()),
-        recovered_by: recovered_by(sections.lines("joined")),
-        locked: sections.get("locked").is_some(),
-        told_operator: sections.get("told").is_some(),
         is_starting_server: sections.get("server_start").is_some(),
-        moved: moved(sections.lines("moved")),
-        copies: if is_usable { Vec::new() } else { history::copies(sections.lines("copies")) },
-        last_run: history::last_run(sections),
+        copies: if needs_copies { marks.copies } else { Vec::new() },
+        ..marks
     }
+}
+
+/// Returns each unsafe setting with its source: a file, or `systemd` or `docker` if no file has the setting.
+fn unsafe_settings(sections: &Sections<'_>, has_data: bool) -> Vec<UnsafeSetting> {
+    let mut found: Vec<UnsafeSetting> = Vec::new();
+    for source in Source::all(sections.lines("unsafe").iter().copied()) {
+        let force = without_force(&source.text).map(|_| FORCE);
+        let new = without_new(&source.text).filter(|_| !has_data).map(|_| NEW);
+        for name in force.into_iter().chain(new) {
+            if source.is_file() || found.iter().all(|setting| setting.name != name) {
+                found.push(UnsafeSetting { name: name.to_owned(), source: source.name.clone() });
+            }
+        }
+    }
+    found
 }
 
 /// Compares the midpoint of the host's two timestamps with `our_ms`, so the script's duration does not matter.
@@ -255,26 +250,16 @@ fn failure(sections: &Sections<'_>, crash: Option<String>) -> (Option<String>, b
     (crash, damaged, signs)
 }
 
-/// Parses the host address changes that a run recorded, as lines of `OLD_ADDRESS NEW_ADDRESS`.
-fn moved(lines: &[&str]) -> IndexMap<String, String> {
-    let pairs = lines.iter().filter_map(|line| line.split_once(' '));
-    pairs.map(|(old, new)| (old.to_owned(), new.to_owned())).collect()
-}
-
-/// Builds etcd's configuration from `settings`. Adds the WAL directory, because `settings` may not contain it.
-fn config(settings: &EnvFile, sections: &Sections<'_>) -> EtcdConfig {
+/// Builds etcd's configuration from `settings`, which may lack the WAL directory and the token of a restore.
+fn config(settings: &EnvFile, sections: &Sections<'_>, tokens: &[String]) -> EtcdConfig {
     let config = settings.config();
     let restored = format!("{}-rr-", config.token);
-    let marked = sections.lines("tokens").iter().find(|token| token.starts_with(&restored));
+    let marked = tokens.iter().find(|token| token.starts_with(&restored));
     EtcdConfig {
-        wal_dir: wal_dir(sections.lines("data")).map_or(config.wal_dir, str::to_owned),
-        token: marked.map_or(config.token, ToString::to_string),
+        wal_dir: sections.owned("wal").pop().unwrap_or(config.wal_dir),
+        token: marked.cloned().unwrap_or(config.token),
         ..config
     }
-}
-
-fn wal_dir<'a>(data: &[&'a str]) -> Option<&'a str> {
-    data.iter().find_map(|line| line.strip_prefix("wal_dir "))
 }
 
 /// Returns the configured quota in bytes, or 0 for a negative value, which disables the quota.
@@ -334,96 +319,8 @@ fn tools(lines: &[&str]) -> Tools {
 }
 
 /// Returns the revision of a stopped member's database; `None` if `snapshot status` could not read the database.
-fn revision(sections: &Sections<'_>) -> Option<i64> {
+fn stored_revision(sections: &Sections<'_>) -> Option<i64> {
     snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
-}
-
-/// Returns the ID of the run that joined this member. The marker file `joined` has the format `RUN PEER_URL`.
-fn recovered_by(lines: &[&str]) -> Option<String> {
-    lines.first()?.split_whitespace().next().map(str::to_owned)
-}
-
-fn data(lines: &[&str], revision: Option<i64>, path: &str) -> DataDir {
-    let value = |name: &str| lines.iter().find_map(|line| line.strip_prefix(name));
-    let mount = mount(lines, value("real ").unwrap_or(path));
-    let (size_bytes, free_bytes) =
-        value("df ").and_then(file_system).map_or_default(|it| (it.size_bytes, it.free_bytes));
-    DataDir {
-        path: path.to_owned(),
-        target: value("link ").map(str::to_owned),
-        content: content(lines, value("db "), value("unreadable "), revision),
-        mount_point: mount.is_some_and(|mount| value("real ") == Some(mount.point)),
-        read_only: mount.is_some_and(|mount| mount.read_only),
-        free_bytes,
-        size_bytes,
-    }
-}
-
-fn content(
-    lines: &[&str],
-    db: Option<&str>,
-    unreadable: Option<&str>,
-    revision: Option<i64>,
-) -> DataContent {
-    let damaged = |reason: &str| DataContent::Damaged { reason: reason.to_owned() };
-    if let Some(reason) = unreadable {
-        return damaged(&format!("the data directory cannot be read: {reason}"));
-    }
-    let has = |line: &str| lines.contains(&line);
-    match (has("directory"), has("member"), db.map(str::parse::<u64>), has("wal")) {
-        (false, ..) => DataContent::Missing,
-        (true, false, None, _) => DataContent::Empty,
-        (true, _, Some(Ok(0) | Err(_)), _) => damaged("`member/snap/db` is empty"),
-        (true, _, Some(Ok(db_bytes)), true) => DataContent::Present { db_bytes, revision },
-        (true, _, Some(_), false) => {
-            damaged(&format!("`{}` has no WAL file", wal_dir(lines).unwrap_or("member/wal")))
-        }
-        (true, true, None, _) => damaged("`member/snap/db` is missing"),
-    }
-}
-
-/// A line of `/proc/self/mountinfo`.
-#[derive(Clone, Copy)]
-struct Mount<'a> {
-    point: &'a str,
-    read_only: bool,
-}
-
-/// Returns the mount that contains `path`. The longest mount point wins; if several are equal, the last one wins.
-fn mount<'a>(lines: &[&'a str], path: &str) -> Option<Mount<'a>> {
-    lines
-        .iter()
-        .filter_map(|line| {
-            let mut fields = line.strip_prefix("mount ")?.split(' ');
-            let (point, options) = (fields.next()?, fields.next()?);
-            let of_file_system = fields.skip_while(|field| *field != "-").nth(3);
-            let is_read_only = |options: &str| options.split(',').any(|option| option == "ro");
-            let read_only = is_read_only(options) || of_file_system.is_some_and(is_read_only);
-            Some(Mount { point, read_only })
-        })
-        .filter(|mount| path.starts_with(mount.point))
-        .max_by_key(|mount| mount.point.len())
-}
-
-/// Parses the directories that earlier runs left (`KIND SECONDS PATH`), oldest first. Each path ends with a run ID.
-fn leftovers(lines: &[&str]) -> Vec<Leftover> {
-    let mut found: Vec<(i64, Leftover)> = lines
-        .iter()
-        .filter_map(|line| {
-            let (kind, rest) = line.split_once(' ')?;
-            let (seconds, path) = rest.split_once(' ')?;
-            let name = path.rsplit('/').next()?;
-            let kind = match kind {
-                "aside" => LeftoverKind::Aside,
-                "restored" => LeftoverKind::Restored,
-                _ => return None,
-            };
-            let run = name.rsplit_once(&format!("{}-", kind.word()))?.1.to_owned();
-            Some((seconds.parse().ok()?, Leftover { path: path.to_owned(), kind, run }))
-        })
-        .collect();
-    found.sort_by(|(a, left), (b, right)| (a, &left.path).cmp(&(b, &right.path)));
-    found.into_iter().map(|(_, leftover)| leftover).collect()
 }
 
 fn credentials(

@@ -1,13 +1,13 @@
 # shellcheck shell=sh
 # Probes etcd on this host and writes nothing, not even a temporary file. Runs after script.sh, on_host.sh,
 # candidates.sh, etcd_exit.sh and server_layout.sh.
-# `data` is set, and left_rrecover and left_new print where runs may have left data.
+# `data` is etcd's data directory.
 #
 # Prints sections: a line "== NAME", then lines that begin with "|". The last section is "end":
 # without it the output is incomplete.
-: inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${config_dir-} ${configured-} ${data-}"
+: inputs "${bin_dir-} ${client_ca-} ${client_certificate-} ${client_key-} ${configured-} ${data-}"
 : inputs "${deployment-} ${env_file-} ${etcd_bin_dir-} ${image-} ${instance-} ${manifest-} ${pod-} ${profile-} ${programs-}"
-: inputs "${unit-} ${wal_dir-} ${pod_logs-} ${server_snapshots-} ${pending-} ${report-} ${logs_as_pod-}"
+: inputs "${unit-} ${wal_dir-} ${pod_logs-} ${server_snapshots-} ${logs_as_pod-}"
 : inputs "${etcd_image-}"
 
 # Prints a small file. A final newline gives an empty last line.
@@ -24,6 +24,8 @@ age() {
 	printf '|age %s\n' $((${uptime%%.*} - $1 / 100))
 }
 
+section instance
+printf '|%s\n' "$instance"
 if [ -n "$deployment" ]; then
 	section deployment
 	printf '|%s\n' "$deployment" "$profile"
@@ -96,47 +98,15 @@ wal_settings() {
 	} | tr -s '\0[:space:],=' '\n' | tr -d "\"'" | sed -n '/^--\{0,1\}wal-dir$/{n; /\$/d; s/^/ETCD_WAL_DIR=/p;}'
 }
 
-section data
+section wal
 db=$data/member/snap/db
 wal=$(wal_settings 2>/dev/null | awk '{ gsub(/["\047\r]/, "") } sub(/^[ \t]*ETCD_WAL_DIR[ \t]*=[ \t]*/, "") { last = $0 } END { print last }')
-[ -z "$wal" ] || printf '|wal_dir %s\n' "$wal"
-directory=$data
-if [ -L "$data" ]; then
-	directory=$(readlink -f "$data")
-	printf '|link %s\n' "$directory"
-fi
-if [ -d "$data" ]; then
-	echo '|directory'
-	reason=$(ls -A "$data" 2>&1 >/dev/null) || printf '|unreadable %s\n' "$reason" | head -n 1
-	for found in "$data"/member/snap/* "$data"/member/wal/*; do
-		[ -e "$found" ] && echo '|member' && break
-	done
-	if [ -e "$db" ]; then
-		stat -c '|db %s' "$db"
-		reason=$(dd if="$db" of=/dev/null bs=4096 count=4 2>&1) ||
-			printf '|unreadable %s\n' "$reason" | head -n 1
-	fi
-	for found in "${wal:-$data/member/wal}"/*.wal; do
-		[ -s "$found" ] && echo '|wal' && break
-	done
-	# A container may mount the WAL directory at another path, so a WAL that is not found on the host is not lost.
-	if [ -n "$wal" ] && [ ! -d "$wal" ] && [ -n "$pod$image" ] && [ -z "$wal_dir" ]; then echo '|wal'; fi
-elif [ -e "$data" ] || [ -L "$data" ]; then
-	echo '|unreadable it is not a directory'
-fi
-near=$data
-while [ ! -e "$near" ]; do near=$(dirname "$near"); done
-df -Pk "$near" 2>/dev/null | sed -n '$s/^/|df /p'
-real=$(cd "$near" 2>/dev/null && pwd -P)
-[ "$near" = "$data" ] && printf '|real %s\n' "$real"
-while read -r _ _ _ _ point options rest; do
-	case $real/ in
-	"${point%/}"/*) printf '|mount %s %s %s\n' "$point" "$options" "$rest" ;;
-	esac
-done </proc/self/mountinfo
+[ -z "$wal" ] || printf '|%s\n' "$wal"
+if [ -n "$pod$image" ] && [ -z "$wal_dir" ]; then section wal_in_container; fi
 
 # Reads the revision of a database that no etcd has open. The tools open it read-only, but wait indefinitely for its
 # lock and read the whole file. If that times out, the revision stays unknown.
+section data
 if [ -s "$db" ] && ! grep -qs ":$(stat -c %i "$db") " /proc/locks; then
 	section database
 	if command -v etcdutl >/dev/null 2>&1; then
@@ -151,46 +121,12 @@ if [ -s "$db" ] && ! grep -qs ":$(stat -c %i "$db") " /proc/locks; then
 	fi
 fi
 
-# A host may have a second etcd.
-suffix=-$instance
-[ "$instance" != etcd ] || suffix=
-
-section joined
-file "/var/lib/rrecover/joined$suffix"
-
-if [ -d /var/lib/rrecover/tokens ]; then
-	section tokens
-	cat /var/lib/rrecover/tokens/* 2>/dev/null | lines
-fi
-
-if [ -e "$pending$suffix" ]; then section salvage_pending; fi
-if [ -s "$report$suffix" ]; then
-	section salvage_report
-	head -n 1 "$report$suffix" | lines
-fi
-
-section moved
-file /var/lib/rrecover/moved
-
-if [ -e /var/lib/rrecover/lock ]; then
-	section locked
-	file /var/lib/rrecover/lock
-fi
-
-section last_run
-file /var/lib/rrecover/last-run
-
 # If the data directory has data, etcd ignores initial-cluster-state.
 section unsafe
 pattern=force.new.cluster
 [ -s "$db" ] || pattern="$pattern|initial.cluster.state"
 (print_unsafe_candidates "$pattern") | lines
 
-section undone
-file "/var/lib/rrecover/undone$suffix"
-
-# The transient timer disappears once it has fired.
-if [ -e /run/systemd/transient/rrecover-override.timer ]; then section told; fi
 # A reset is systemd's job, and continues even if the script that holds the lock is killed.
 if [ -r /run/rrecover-server.lock ]; then
 	if ! flock -sn /run/rrecover-server.lock true; then
@@ -200,36 +136,10 @@ if [ -r /run/rrecover-server.lock ]; then
 	fi
 fi
 
-# The latest restore on this host: its token, time, source, initial members and revision bump. The bump is printed only
-# if the restored snapshot still exists, because it is meaningless without it.
-section restored
-records=/var/lib/rrecover/restored
-# shellcheck disable=SC2012 # their names are tokens: no blanks, no line breaks
-record=$([ ! -d "$records" ] || ls -t "$records" | head -n 1)
-last=3
-for kept in /var/lib/rrecover/"${record##*-rr-}"/etcd-snapshot*.db; do
-	[ ! -s "$kept" ] || last=4
-done
-[ -z "$record" ] || { echo "$record" && stat -c %Y "$records/$record" && sed -n "2,${last}p" "$records/$record"; } | lines
-
-section leftovers
-left_rrecover | while IFS= read -r kept; do
-	[ -d "$kept" ] && stat -c '|aside %Y %n' "$kept"
-done
-left_new | while IFS= read -r kept; do
-	[ -e "$kept/.complete" ] && stat -c '|restored %Y %n' "$kept"
-done
-
-# A database that exists may be unusable too, so copies are listed unless etcd has started.
+# A database that exists may be unusable too, so copies are listed unless etcd has started. A server has its own.
 if [ ! -s "$db" ] || [ "${pid:-0}" -eq 0 ] || [ "${state#*=activating}" != "$state" ]; then
 	section copies
-	{
-		[ "$deployment" != embedded ] || { locate_server "$unit" && find "${server_snapshots:-/dev/null}/" -maxdepth 1 -type f ! -name '*.part' 2>/dev/null; }
-		left_rrecover | sed 's|$|/member/snap/db|'
-		printf '%s\n' /var/lib/rrecover/*/etcd-snapshot*.db "$config_dir"/tmp/kubeadm-backup-etcd*/*/member/snap/db
-	} | while IFS= read -r kept; do
-		[ -s "$kept" ] && stat -c '|%Y %n' "$kept"
-	done
+	[ "$deployment" != embedded ] || { locate_server "$unit" && printf '|%s\n' "$server_snapshots"; }
 fi
 
 section log

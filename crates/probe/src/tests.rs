@@ -4,10 +4,12 @@ use super::host::{Look, LookError};
 use super::log::signs;
 use super::sections::{FrameError, Sections};
 use super::*;
-use rrecover_state::status::{DataContent, LeftoverKind, LogSign, RestoreRecord, Unit};
+use rrecover_state::status::{DataContent, DataDir, LogSign, Unit};
 
 fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
-    host::read(text, data_dir, our_ms, etcd_files::Inspected::default())
+    let content = DataContent::Present { db_bytes: 24_576, revision: None };
+    let data = Some(DataDir { content, ..DataDir::default() });
+    host::read(text, data_dir, our_ms, etcd_files::Inspected { data, ..Default::default() })
 }
 
 /// A host's answer with the lines of one section put in the place of what stands there.
@@ -18,11 +20,7 @@ fn answer(section: &str, lines: &str) -> String {
         ("unit", "|LoadState=loaded\n|ActiveState=active\n|UnitFileState=enabled\n"),
         ("config", "|ETCD_NAME=etcd1\n"),
         ("tools", "|etcd 3.5.16\n"),
-        ("data", "|directory\n|member\n|db 24576\n|wal\n|real /var/lib/etcd\n"),
         ("database", ""),
-        ("joined", ""),
-        ("restored", ""),
-        ("leftovers", ""),
         ("log", ""),
         ("end", "|1002 500000000\n"),
     ];
@@ -95,27 +93,6 @@ fn units_are_what_systemd_says() {
 }
 
 #[test]
-fn data_is_present_only_with_a_database_and_a_log() {
-    let content = |lines: &str| seen("data", lines).data.content;
-    assert_eq!(content(""), DataContent::Missing);
-    assert_eq!(content("|directory\n"), DataContent::Empty);
-    assert_eq!(
-        content("|directory\n|member\n|db 24576\n|wal\n"),
-        DataContent::Present { db_bytes: 24_576, revision: None }
-    );
-    for damaged in [
-        "|directory\n|member\n",
-        "|directory\n|member\n|wal\n",
-        "|directory\n|member\n|db 24576\n",
-        "|directory\n|member\n|db 0\n|wal\n",
-        "|unreadable it is not a directory\n",
-        "|directory\n|member\n|db 24576\n|unreadable dd: Input/output error\n|wal\n",
-    ] {
-        assert!(matches!(content(damaged), DataContent::Damaged { .. }), "{damaged}");
-    }
-}
-
-#[test]
 fn data_that_nothing_runs_on_shows_its_revision() {
     let revision = |lines: &str| match seen("database", lines).data.content {
         DataContent::Present { revision, .. } => revision,
@@ -125,65 +102,6 @@ fn data_that_nothing_runs_on_shows_its_revision() {
     assert_eq!(revision(&format!("{status}\n")), Some(31));
     assert_eq!(revision("|Error: not a database\n"), None);
     assert_eq!(revision(""), None);
-}
-
-#[test]
-fn the_mark_of_the_run_that_made_a_member_is_read() {
-    let run = |lines: &str| seen("joined", lines).marks.recovered_by;
-    assert_eq!(run("|01ABC https://10.0.0.1:2380\n").as_deref(), Some("01ABC"));
-    assert_eq!(run(""), None);
-}
-
-#[test]
-fn the_record_of_a_restore_says_what_it_was_made_from() {
-    let record =
-        |from: &str| seen("restored", &format!("|mine-rr-01ABC\n|17\n|{from}\n")).marks.restored;
-    let restored = |snapshot| RestoreRecord {
-        members: Vec::new(),
-        bump_revision: None,
-        token: "mine-rr-01ABC".to_owned(),
-        at: 17,
-        snapshot,
-        alone: true,
-    };
-    assert_eq!(record("given 00ff"), Some(restored(Some("00ff".to_owned()))));
-    assert_eq!(record("own"), Some(restored(None)));
-    let member = |n: u8| (format!("etcd{n}"), format!("https://10.0.0.{n}:2380"));
-    let one = RestoreRecord { members: vec![member(1)], ..restored(None) };
-    assert_eq!(record("own\n|etcd1=https://10.0.0.1:2380"), Some(one));
-    let together = "own\n|etcd1=https://10.0.0.1:2380,etcd2=https://10.0.0.2:2380";
-    let two = RestoreRecord { alone: false, members: vec![member(1), member(2)], ..restored(None) };
-    assert_eq!(record(together), Some(two.clone()));
-    let raised = RestoreRecord { bump_revision: Some(9), ..two };
-    assert_eq!(record(&format!("{together}\n|9")), Some(raised));
-    assert_eq!(seen("restored", "").marks.restored, None);
-}
-
-#[test]
-fn the_longest_mount_decides_whether_data_can_be_moved_or_written() {
-    let root = "|mount / rw,relatime - ext4 /dev/sda1 rw\n";
-    let data =
-        |lines: &str| seen("data", &format!("|directory\n|real /var/lib/etcd\n{lines}")).data;
-    assert!(!data(root).mount_point);
-    assert!(!data(root).read_only);
-    let own = data(&format!("|mount /var/lib/etcd rw - ext4 /dev/sdb rw\n{root}"));
-    assert!(own.mount_point && !own.read_only);
-    let above = data(&format!("{root}|mount /var rw - ext4 /dev/sdb ro,errors=remount-ro\n"));
-    assert!(!above.mount_point && above.read_only, "the file system itself is read-only");
-    let bound =
-        data(&format!("{root}|mount /var/lib/etcd ro,noatime shared:1 - ext4 /dev/sda1 rw\n"));
-    assert!(bound.mount_point && bound.read_only, "a bind mount is a mount point as well");
-}
-
-#[test]
-fn space_is_counted_in_bytes() {
-    let space = |line: &str| {
-        let data = seen("data", &format!("|df {line}\n")).data;
-        (data.size_bytes, data.free_bytes)
-    };
-    assert_eq!(space("/dev/sda1 100 40 60 40% /"), (100 * 1024, 60 * 1024));
-    assert_eq!(space("my nas:/a b 100 40 60 40% /mnt/a b"), (100 * 1024, 60 * 1024));
-    assert_eq!(space("-"), (0, 0));
 }
 
 #[test]
@@ -197,27 +115,6 @@ fn the_quota_is_what_the_settings_say_or_etcds_default() {
     assert_eq!(quota("|ETCD_QUOTA_BACKEND_BYTES=8589934592\n"), 8 << 30);
     assert_eq!(quota("|ETCD_QUOTA_BACKEND_BYTES=-1\n"), 0, "there is none");
     assert_eq!(read(&answer("", ""), "/x", 0).unwrap().quota, 2 << 30);
-}
-
-#[test]
-fn leftovers_are_known_by_their_run_newest_last() {
-    let found = seen(
-        "leftovers",
-        "|restored 30 /var/lib/etcd.new-01B\n|aside 10 /var/lib/etcd/rrecover-01A\n\
-         |aside 20 /var/lib/etcd.rrecover-01B\n",
-    )
-    .marks
-    .leftovers;
-    let short: Vec<_> = found.iter().map(|one| (one.kind, one.run.as_str())).collect();
-    assert_eq!(
-        short,
-        [
-            (LeftoverKind::Aside, "01A"),
-            (LeftoverKind::Aside, "01B"),
-            (LeftoverKind::Restored, "01B"),
-        ]
-    );
-    assert_eq!(found[0].path, "/var/lib/etcd/rrecover-01A");
 }
 
 #[test]

@@ -300,7 +300,7 @@ impl Answers {
     /// Stores the output of a batch. Returns the names of the required commands that have timed out.
     ///
     /// # Errors
-    /// The host lacks a tool, so that its files would seem to be missing.
+    /// The host lacks a usable tool, so that its files would seem to be missing.
     pub(super) fn accept(
         &mut self,
         batch: &Batch,
@@ -309,12 +309,17 @@ impl Answers {
         let mut late = Vec::new();
         for ((section, kind), targets) in batch.sections().zip(batch.0.values()) {
             let lines = owned(output.lines(&section));
-            match (kind, status_and_lines(&lines).0) {
+            let (status, rest) = status_and_lines(&lines);
+            match (kind, status) {
                 (Kind::Run(run), Some(rc)) if run.is_required && TIMED_OUT.contains(&rc) => {
                     late.push(kind.name().to_owned());
                 }
                 (Kind::Status | Kind::Search(_), Some(rc @ NOT_RUN..)) => {
                     let stderr = "`stat` or `grep` cannot be run".to_owned();
+                    return Err(LookError::Script { rc, stderr });
+                }
+                (Kind::Status, Some(rc)) if rest.iter().any(|it| Status::parse(it).is_none()) => {
+                    let stderr = "the output of `stat` has an unknown format".to_owned();
                     return Err(LookError::Script { rc, stderr });
                 }
                 _ => {}

@@ -24,10 +24,10 @@ pub(crate) struct Status {
 }
 
 impl Status {
-    /// Parses the format of `print_statuses` in `collector.sh`, without the path.
+    /// Parses the format of `print_statuses` in `collector.sh`, and ignores the path after the tab.
     pub(super) fn parse(line: &str) -> Option<Self> {
         let [mode, size, written, date, changed, born, id, uid, owner, group] =
-            line.split('|').collect::<Vec<_>>()[..]
+            line.split('\t').next()?.split('|').collect::<Vec<_>>()[..]
         else {
             return None;
         };

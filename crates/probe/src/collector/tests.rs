@@ -207,9 +207,12 @@ async fn a_command_that_times_out_fails_the_probe_only_if_it_is_required() {
 }
 
 #[tokio::test]
-async fn a_host_without_stat_is_not_taken_for_one_without_files() {
-    let place = Directory::with(&[]);
-    place.tool("stat", "exit 127");
-    let error = place.try_read(&ProbeLimits::patient(), |host| host.exists("/")).await.unwrap_err();
-    assert!(error.to_string().contains("`stat`"), "{error}");
+async fn a_host_without_a_usable_stat_is_not_taken_for_one_without_files() {
+    for code in ["exit 127", "echo '?|1|?\t/'"] {
+        let place = Directory::with(&[]);
+        place.tool("stat", code);
+        let error =
+            place.try_read(&ProbeLimits::patient(), |host| host.exists("/")).await.unwrap_err();
+        assert!(error.to_string().contains("`stat`"), "{error}");
+    }
 }

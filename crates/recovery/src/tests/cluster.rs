@@ -19,8 +19,8 @@ pub(super) struct Host {
     cluster: u64,
     /// What stands in its lock; empty when nobody holds it.
     pub(super) lock: String,
-    /// Lines about what runs that were cut off have left.
-    pub(super) leftovers: String,
+    /// The directories that interrupted runs have left, oldest first.
+    pub(super) leftovers: Vec<String>,
 }
 
 /// What the hosts have in common.
@@ -105,7 +105,7 @@ impl Cluster {
             data: true,
             cluster: 7,
             lock: String::new(),
-            leftovers: String::new(),
+            leftovers: Vec::new(),
         };
         let state = State {
             hosts: (1..=3).map(|number| (name(number), host.clone())).collect(),
@@ -167,7 +167,7 @@ impl Cluster {
         let fenced = command.script.strip_prefix("if [ -w /var/lib ]");
         let fenced = fenced.and_then(|script| script.split_once("\nfi\n"));
         let script = fenced.map_or(command.script.as_str(), |(_, script)| script);
-        if script.contains("section leftovers") && host == "node1" {
+        if script.contains("section wal") && host == "node1" {
             self.happen();
         }
         let mut state = self.state();
@@ -180,9 +180,9 @@ impl Cluster {
             });
         }
         if script.contains("with_paths") {
-            return Ok(FakeConnection::says("== end\n"));
+            return Ok(FakeConnection::says(collected(&state.hosts[host], script)));
         }
-        if script.contains("section leftovers") {
+        if script.contains("section wal") {
             return Ok(FakeConnection::says(look(&state, host)));
         }
         if script.contains("/v3/cluster/member/list") {
@@ -226,7 +226,6 @@ fn look(state: &State, name: &str) -> String {
     let peers: Vec<String> =
         state.members.iter().map(|number| format!("etcd{number}={}", url(*number, 2380))).collect();
     let number: u64 = name.trim_start_matches("node").parse().unwrap();
-    let data = if host.data { "|member\n|db 24576\n|wal\n" } else { "" };
     let database = if host.runs || !host.data {
         String::new()
     } else {
@@ -238,14 +237,38 @@ fn look(state: &State, name: &str) -> String {
          == config\n|ETCD_NAME=etcd{number}\n|ETCD_ADVERTISE_CLIENT_URLS={}\n\
          |ETCD_INITIAL_ADVERTISE_PEER_URLS={}\n|ETCD_INITIAL_CLUSTER={}\n\
          == tools\n|etcd 3.5.16\n|etcdctl 3.5.16\n|etcdutl 3.5.16\n\
-         == data\n|directory\n{data}|df /dev/sda1 99999999 1 99999998 1% /\n|real /var/lib/etcd\n\
-         |mount / rw - ext4 /dev/sda1 rw\n{database}== leftovers\n{}== ca_key\n== log\n\
+         == data\n{database}== ca_key\n== log\n\
          == client\n|/ca\n|/crt\n|/key\n== client_ca\n|x\n== client_certificate\n|x\n== client_key\n|x\n== end\n|1000 0\n",
         url(number, 2379),
         url(number, 2380),
-        peers.join(","),
-        host.leftovers
+        peers.join(",")
     )
+}
+
+/// What a host answers to a batch of the collector. It has only etcd's data directory, and what runs have left there.
+fn collected(host: &Host, script: &str) -> String {
+    const DATA: &str = "/var/lib/etcd";
+    let files = ["snap/db", "wal/0.wal"].into_iter().filter(|_| host.data);
+    let files: Vec<String> = files.map(|it| format!("{DATA}/member/{it}")).collect();
+    let proofs = host.leftovers.iter().flat_map(|it| [format!("{it}/"), format!("{it}/.complete")]);
+    let status = |(at, path)| format!("81a4|24576|{at}||{at}|0|1:{at}|0|root|root\t{path}");
+    let section = |request: &str| {
+        let (name, call) = request.strip_prefix("section ")?.split_once("; ")?;
+        let lines = match name.trim_matches('\'').split('#').next()? {
+            "test" if call.contains("with_paths -e") => {
+                [files.clone(), proofs.clone().collect(), vec![DATA.to_owned()]].concat()
+            }
+            "test" if call.contains("with_paths -d") => vec![DATA.to_owned()],
+            "test" if call.contains("with_paths -s") => files.clone(),
+            "status" => files.iter().chain(&host.leftovers).enumerate().map(status).collect(),
+            "df" => vec!["/dev/sda1 99999999 1 99999998 1% /".to_owned()],
+            "ls" | "dd" => Vec::new(),
+            _ => return None,
+        };
+        let lines: String = lines.iter().flat_map(|it| ["|", it, "\n"]).collect();
+        Some(format!("== {}\n|0\n{lines}", name.trim_matches('\'')))
+    };
+    script.lines().filter_map(section).collect::<String>() + "== end\n"
 }
 
 fn url(number: u64, port: u16) -> String {

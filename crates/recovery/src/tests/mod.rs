@@ -329,8 +329,7 @@ async fn a_plan_that_is_refused_says_why() {
 #[tokio::test]
 async fn a_run_that_was_killed_goes_on_under_its_own_id() {
     let id = "01JD0000000000000000000001";
-    let left =
-        format!("|restored 30 /var/lib/etcd.new-{id}\n|aside 20 /var/lib/etcd.rrecover-{id}\n");
+    let left = vec![format!("/var/lib/etcd.rrecover-{id}"), format!("/var/lib/etcd.new-{id}")];
     let cluster = Cluster::new().off(2).off(3).host(1, |host| {
         (host.runs, host.data, host.leftovers) = (false, false, left);
     });
