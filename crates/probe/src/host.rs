@@ -152,12 +152,10 @@ pub(super) fn read(
     let settings = sections.text("config").map(|text| EnvFile::parse(&text));
     let (crash, database_damaged, log_signs) = failure(&sections, inspected.crash);
     let data_seen = inspected.data.is_some();
-    let mut data = inspected
+    let data = inspected
         .data
         .unwrap_or_else(|| DataDir { path: data_dir.to_owned(), ..DataDir::default() });
-    if let DataContent::Present { revision, .. } = &mut data.content {
-        *revision = stored_revision(&sections);
-    }
+    let data = with_revision(data, &sections);
     let is_usable = matches!(data.content, DataContent::Present { .. })
         && !database_damaged
         && !log_signs.contains(&LogSign::DiskBroken);
@@ -318,9 +316,13 @@ fn tools(lines: &[&str]) -> Tools {
     if lines.contains(&"in_image") { found.with_those_of_image() } else { found }
 }
 
-/// Returns the revision of a stopped member's database; `None` if `snapshot status` could not read the database.
-fn stored_revision(sections: &Sections<'_>) -> Option<i64> {
-    snapshot_status(&sections.text("database")?).ok().map(|status| status.revision)
+/// Adds the revision of a stopped member's database, if `snapshot status` could read it.
+fn with_revision(mut data: DataDir, sections: &Sections<'_>) -> DataDir {
+    if let DataContent::Present { revision, .. } = &mut data.content {
+        *revision =
+            sections.text("database").and_then(|it| Some(snapshot_status(&it).ok()?.revision));
+    }
+    data
 }
 
 fn credentials(
