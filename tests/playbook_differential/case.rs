@@ -21,7 +21,7 @@ pub(crate) struct Case {
 impl Case {
     /// Every case, in order.
     pub(crate) fn all() -> Vec<Self> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/playbook_cases");
+        let root = root();
         let mut cases = Vec::new();
         for area in folder(&root).into_iter().filter(|path| path.is_dir()) {
             cases.extend(folder(&area).iter().map(|path| Self::read(&root, path)));
@@ -61,9 +61,14 @@ impl Case {
     /// The case in the records of Ansible's answers.
     pub(crate) fn recorded(&self) -> peers::Case {
         let how = json!([self.hosts, self.arguments]);
-        let inputs = peers::fingerprint(&peers::repository(), &peers::files(&self.path), &how);
+        let inputs = peers::fingerprint(&root(), &peers::files(&self.path), &how);
         peers::Case { name: self.name.clone(), inputs }
     }
+}
+
+/// The directory of all cases. A record's fingerprint has paths relative to it, so that it can be moved.
+fn root() -> PathBuf {
+    peers::repository().join("tests/fixtures/playbook_cases")
 }
 
 fn folder(path: &Path) -> Vec<PathBuf> {
