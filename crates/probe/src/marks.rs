@@ -16,16 +16,20 @@ const OVERRIDE_TIMER: &str = "/run/systemd/transient/rrecover-override.timer";
 
 /// Returns the marks of the member whose unit is `instance`, and whose data is in `directory`, which is no link.
 pub(super) fn read(host: &Answers, instance: &str, directory: &str) -> Asked<RunMarks> {
+    read_in(host, STATE, instance, directory)
+}
+
+fn read_in(host: &Answers, state: &str, instance: &str, directory: &str) -> Asked<RunMarks> {
     // A host may have a second etcd.
     let suffix = if instance == "etcd" { String::new() } else { format!("-{instance}") };
     let [joined, undone, moved, lock, last] =
         [&format!("joined{suffix}"), &format!("undone{suffix}"), "moved", "lock", "last-run"]
-            .map(|it| host.text(&format!("{STATE}/{it}")));
+            .map(|it| host.text(&format!("{state}/{it}")));
     let [is_locked, is_pending, is_told] =
-        [&format!("{STATE}/lock"), &format!("{}{suffix}", SalvageMarks::PENDING), OVERRIDE_TIMER]
+        [&format!("{state}/lock"), &format!("{}{suffix}", SalvageMarks::PENDING), OVERRIDE_TIMER]
             .map(|it| host.passes("-e", it));
     let report = host.first_line(&format!("{}{suffix}", SalvageMarks::REPORT));
-    let (leftovers, restored) = (leftovers(host, directory), restored(host, STATE));
+    let (leftovers, restored) = (leftovers(host, directory), restored(host, state));
     // Each line has an old and a new address.
     let moved = moved?.unwrap_or_default();
     let moved = moved.lines().filter_map(|it| it.split_once(' '));
@@ -166,6 +170,22 @@ mod tests {
             .unwrap()
             .set_modified(UNIX_EPOCH + Duration::from_secs(seconds))
             .unwrap();
+    }
+
+    #[tokio::test]
+    async fn each_member_of_a_host_has_the_mark_of_the_run_that_joined_it() {
+        let place = Directory::with(&[
+            ("joined", "01A https://10.0.0.1:2380\n"),
+            ("joined-etcd-events", "01B https://10.0.0.1:2382\n"),
+            ("joined-empty", ""),
+        ]);
+        for (instance, run) in
+            [("etcd", Some("01A")), ("etcd-events", Some("01B")), ("empty", None), ("none", None)]
+        {
+            let marks =
+                place.read(|host| read_in(host, place.root(), instance, &place.path("data"))).await;
+            assert_eq!(marks.recovered_by.as_deref(), run, "{instance}");
+        }
     }
 
     #[tokio::test]
