@@ -34,7 +34,7 @@ async fn a_healthy_cluster_is_seen_whole_from_every_host() {
                 assert!(status.hosts[&node.host].clock_offset_ms.unwrap().abs() < 1000);
                 assert!(seen.has_ca_key);
                 assert!(matches!(seen.data.content, DataContent::Present { .. }));
-                assert!(seen.data.free_bytes > 0 && !seen.data.mount_point);
+                assert!(seen.data.has_free(1) && !seen.data.mount_point);
                 assert!(seen.data.size_bytes > seen.data.free_bytes);
                 let certificates: Vec<_> =
                     seen.certificates.iter().map(|one| one.common_name.as_str()).collect();
@@ -372,7 +372,7 @@ async fn data_that_is_gone_or_broken_is_seen() {
     assert_eq!(content("node2"), DataContent::Empty);
     let reason = "`member/snap/db` is missing".to_owned();
     assert_eq!(content("node3"), DataContent::Damaged { reason });
-    assert!(etcd(&status, "node1").data.free_bytes > 0, "of the directory it would be in");
+    assert!(etcd(&status, "node1").data.has_free(1), "of the directory it would be in");
 }
 
 #[tokio::test]

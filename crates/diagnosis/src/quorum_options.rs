@@ -207,7 +207,7 @@ pub fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
 
 /// Whether the member's log shows no error that would block a start. A disk-full error is ignored once space is free.
 fn nothing_in_the_way(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
-    let has_room = node.etcd().is_some_and(|etcd| etcd.data.free_bytes >= START_BYTES);
+    let has_room = node.etcd().is_some_and(|etcd| etcd.data.has_free(START_BYTES));
     view.log_signs(node).iter().all(|sign| *sign == LogSign::NoSpace && has_room)
 }
 

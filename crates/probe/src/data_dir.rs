@@ -4,6 +4,7 @@
 
 use crate::collector::{Answers, Asked, Run, all};
 use crate::node::system::file_system;
+use rrecover_state::kube::status::FileSystem;
 use rrecover_state::layout::parent;
 use rrecover_state::status::{DataContent, DataDir};
 
@@ -33,15 +34,15 @@ impl DataPaths {
         let nearest = exist.iter().position(|it| *it).unwrap_or(0);
         let real = real?[nearest];
         let (space, mount) = (space(host, ancestors[nearest]), mount(host, real.unwrap_or(path))?);
-        let ((size_bytes, free_bytes), (content, has_member)) = (space?, content?);
+        let (space, (content, has_member)) = (space?, content?);
         let directory = DataDir {
             path: path.clone(),
             target: target?.map(str::to_owned),
             content,
             mount_point: nearest == 0 && mount.is_some_and(|it| Some(it.point) == real),
             read_only: mount.is_some_and(|it| it.is_read_only),
-            free_bytes,
-            size_bytes,
+            free_bytes: space.as_ref().map(|it| it.free_bytes),
+            size_bytes: space.map(|it| it.size_bytes),
         };
         Ok((directory, has_member))
     }
@@ -101,13 +102,10 @@ impl DataPaths {
     }
 }
 
-/// Returns the total and the free bytes of the file system at a path.
-fn space(host: &Answers, path: &str) -> Asked<(u64, u64)> {
+/// Returns the file system at a path; `None` if `df` fails.
+fn space(host: &Answers, path: &str) -> Asked<Option<FileSystem>> {
     let lines = host.run(Run::new("df -Pk").with([path]).required())?.lines;
-    Ok(lines
-        .last()
-        .and_then(|it| file_system(it))
-        .map_or_default(|it| (it.size_bytes, it.free_bytes)))
+    Ok(lines.last().and_then(|it| file_system(it)))
 }
 
 /// A line of `/proc/self/mountinfo`.
@@ -175,7 +173,9 @@ mod tests {
             let found = read(&Directory::with(files)).await;
             assert_eq!(found.content, content);
             assert!(
-                found.size_bytes > found.free_bytes && !found.mount_point && !found.read_only,
+                found.space().is_some_and(|(free, size)| free < size)
+                    && !found.mount_point
+                    && !found.read_only,
                 "{found:?}"
             );
         }
@@ -205,6 +205,14 @@ mod tests {
                 format!("the data directory cannot be read: {reason}")
             );
         }
+    }
+
+    #[tokio::test]
+    async fn the_space_is_unknown_if_df_fails() {
+        let place = Directory::with(&[DATABASE, WAL]);
+        place.tool("df", "echo I/O error >&2; exit 1");
+        let found = read(&place).await;
+        assert_eq!((found.free_bytes, found.size_bytes), (None, None));
     }
 
     #[tokio::test]

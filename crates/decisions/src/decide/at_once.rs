@@ -33,7 +33,7 @@ pub(super) fn begins_with_it(view: &EtcdView<'_>, restore: &Restore, host: &str)
         // An interrupted restore of all members is completed from the same file, which a salvage does not keep.
         && view.salvaged.is_none()
         && !is_second_attempt(view)
-        && etcd.is_some_and(|etcd| etcd.data.free_bytes >= restore.needs_free_bytes)
+        && etcd.is_some_and(|etcd| etcd.data.has_free(restore.needs_free_bytes))
 }
 
 /// Returns whether this run has already reverted a restore, or was interrupted during a restore.

@@ -242,12 +242,13 @@ fn unfit(node: &EtcdNode<'_>, base: &Base) -> Option<String> {
     if data.read_only {
         return Some(format!("`{}` is mounted read-only", data.path));
     }
-    (data.free_bytes < base.db_bytes && !(present && is_adopted(node))).then(|| {
-        format!(
-            "`{}` has {} bytes free, the database needs {}",
-            data.path, data.free_bytes, base.db_bytes
-        )
-    })
+    match data.free_bytes {
+        _ if present && is_adopted(node) => None,
+        None => Some(format!("the free space of `{}` is unknown, because `df` fails", data.path)),
+        Some(free) => (free < base.db_bytes).then(|| {
+            format!("`{}` has {free} bytes free, the database needs {}", data.path, base.db_bytes)
+        }),
+    }
 }
 
 fn warn_of_growth(base: &Base, draft: &mut DecisionBuilder) {

@@ -64,11 +64,16 @@ pub(super) fn room(
     let database = db_bytes(node).max(external);
     let snapshot = if external > 0 { external } else { database };
     let needs = database.saturating_mul(2).saturating_add(snapshot);
-    if data.free_bytes < needs {
-        let reason = format!(
-            "`{}` on {host} has {} bytes free, the restore needs {needs}",
-            data.path, data.free_bytes
-        );
+    let Some(free) = data.free_bytes else {
+        let reason = format!("the free space of `{}` on {host} is unknown", data.path);
+        return Err(RefusalBuilder::new("I-10", reason).remedy(format!(
+            "find out why `df -Pk {}` fails on {host}, then try again",
+            data.path
+        )));
+    };
+    if free < needs {
+        let reason =
+            format!("`{}` on {host} has {free} bytes free, the restore needs {needs}", data.path);
         return Err(RefusalBuilder::new("I-10", reason)
             .seen([format!("the restore needs twice the database ({database} bytes) plus the snapshot ({snapshot})")])
             .remedy(format!("free up disk space on {host}, then try again")));

@@ -88,7 +88,7 @@ pub fn full_for_etcd(view: &EtcdView<'_>) -> Option<Remedy> {
 
 pub fn nearly_full(view: &EtcdView<'_>) -> Option<Remedy> {
     let short = |node: &&EtcdNode<'_>| {
-        node.etcd().is_some_and(|etcd| etcd.data.free_bytes < etcd.data.size_bytes / 10)
+        node.etcd().and_then(|etcd| etcd.data.space()).is_some_and(|(free, size)| free < size / 10)
     };
     let short: Vec<&EtcdNode<'_>> = view.members().filter(short).collect();
     let list = names(&short);

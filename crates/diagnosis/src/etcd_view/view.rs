@@ -156,7 +156,7 @@ impl<'a> EtcdView<'a> {
     /// Returns the running members that will stop because their disk has no space for the next WAL file.
     pub(crate) fn full_disks(&self) -> Vec<&EtcdNode<'a>> {
         let full =
-            |etcd: &EtcdHost| etcd.data.free_bytes < WAL_FILE_BYTES && etcd.data.size_bytes > 0;
+            |etcd: &EtcdHost| etcd.data.space().is_some_and(|(free, _)| free < WAL_FILE_BYTES);
         self.members().filter(|node| node.view.is_some() && node.etcd().is_some_and(full)).collect()
     }
 

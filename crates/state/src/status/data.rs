@@ -16,14 +16,25 @@ pub struct DataDir {
     pub mount_point: bool,
     /// Whether the directory's file system is mounted read-only.
     pub read_only: bool,
-    /// The free space on the directory's file system, in bytes.
-    pub free_bytes: u64,
-    /// The size of the directory's file system, in bytes; 0 if unknown.
+    /// The free space on the directory's file system, in bytes; `None` if `df` has failed.
+    pub free_bytes: Option<u64>,
+    /// The size of that file system, in bytes.
     #[serde(default)]
-    pub size_bytes: u64,
+    pub size_bytes: Option<u64>,
 }
 
 impl DataDir {
+    /// Whether the file system is known to have this many bytes free.
+    pub fn has_free(&self, bytes: u64) -> bool {
+        self.free_bytes.is_some_and(|free| free >= bytes)
+    }
+
+    /// Returns the free bytes and the size of the file system, if both are known. Earlier releases stored an unknown
+    /// size as 0.
+    pub fn space(&self) -> Option<(u64, u64)> {
+        self.free_bytes.zip(self.size_bytes.filter(|size| *size > 0))
+    }
+
     /// Returns the directory that a recovery moves: `path`, or its target if `path` is a symbolic link.
     pub fn directory(&self) -> &str {
         self.target.as_deref().unwrap_or(&self.path)

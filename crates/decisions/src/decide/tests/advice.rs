@@ -285,9 +285,9 @@ fn what_is_due_soon_is_no_all_clear() {
         refused.contains("replace the member on node2: its database wrongly lists etcd227"),
         "{refused}"
     );
-    let disk = next(|etcd| etcd.data.size_bytes = 1 << 40);
+    let disk = next(|etcd| etcd.data.size_bytes = Some(1 << 40));
     assert!(disk.contains("free up disk space on node2"), "{disk}");
-    let full = next(|etcd| (etcd.data.size_bytes, etcd.data.free_bytes) = (1 << 40, 0));
+    let full = next(|etcd| (etcd.data.size_bytes, etcd.data.free_bytes) = (Some(1 << 40), Some(0)));
     assert!(full.contains("on node2: etcd has no space for its next WAL file"), "{full}");
     let loose = next(|etcd| {
         sized(etcd, 90);

@@ -29,7 +29,7 @@ fn all_members_begin_at_once_unless_that_was_tried_in_vain() {
         assert!(!alone.at_once && alone.token.ends_with("-rr-RUN-alone"), "{alone:?}");
         assert_eq!(alone.initial_cluster, format!("{}={}", alone.name, alone.peer_url));
     }
-    let short = |etcd: &mut EtcdHost| etcd.data.free_bytes = together.needs_free_bytes - 1;
+    let short = |etcd: &mut EtcdHost| etcd.data.free_bytes = Some(together.needs_free_bytes - 1);
     assert!(!restored(&lab().etcd("node3", short)).at_once, "one is short of room");
     assert!(!restored(&alone()).at_once, "nobody joins");
 }

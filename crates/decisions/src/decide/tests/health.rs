@@ -101,7 +101,9 @@ fn a_member_with_its_log_elsewhere_is_started() {
 #[test]
 fn severity_follows_what_is_to_be_done() {
     let disk = |free| {
-        three().etcd("node2", |it| (it.data.free_bytes, it.data.size_bytes) = (free, 100 * GIB))
+        three().etcd("node2", |it| {
+            (it.data.free_bytes, it.data.size_bytes) = (Some(free), Some(100 * GIB))
+        })
     };
     for (lab, severity) in [
         (three(), Severity::Ok),

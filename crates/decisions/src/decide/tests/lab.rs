@@ -115,7 +115,7 @@ fn host(name: &str, role: Role) -> Host {
         content: DataContent::Present { db_bytes: DB, revision: None },
         mount_point: false,
         read_only: false,
-        free_bytes: 10 * GIB,
+        free_bytes: Some(10 * GIB),
         ..DataDir::default()
     };
     let etcd = EtcdHost {
@@ -216,7 +216,7 @@ impl Lab {
     pub(super) fn failed(self, name: &str, signs: &[LogSign]) -> Self {
         self.stopped(name).etcd(name, |etcd| {
             if signs.contains(&LogSign::NoSpace) {
-                etcd.data.free_bytes = 0;
+                etcd.data.free_bytes = Some(0);
             }
             etcd.unit = Unit::Failed;
             etcd.log.signs = signs.to_vec();

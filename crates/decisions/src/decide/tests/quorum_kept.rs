@@ -99,7 +99,7 @@ cases! {
     full_disk: three().failed("node2", &[LogSign::NoSpace]) =>
         "DegradedQuorumKept: refuse I-05";
     a_disk_that_was_full_and_has_room_again:
-        three().failed("node2", &[LogSign::NoSpace]).etcd("node2", |etcd| etcd.data.free_bytes = 1 << 30)
+        three().failed("node2", &[LogSign::NoSpace]).etcd("node2", |etcd| etcd.data.free_bytes = Some(1 << 30))
         => "DegradedQuorumKept: start node2";
     an_expired_certificate_is_renewed_not_removed:
         three().hanging("node2", &[LogSign::CertificateExpired]) => "DegradedQuorumKept: refuse I-05";

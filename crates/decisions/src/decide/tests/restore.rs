@@ -125,13 +125,13 @@ cases! {
     a_read_only_disk_is_refused:
         one_of_three().etcd("node1", |etcd| etcd.data.read_only = true) =>
         "QuorumLostSurvivor: refuse I-10";
-    no_room_is_refused: one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = GIB / 20) =>
+    no_room_is_refused: one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = Some(GIB / 20)) =>
         "QuorumLostSurvivor: refuse I-10";
     just_enough_room:
-        one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = 3 * (20 << 20)) =>
+        one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = Some(3 * (20 << 20))) =>
         "QuorumLostSurvivor: restore on node1() = node1 ?2";
     one_byte_too_few:
-        one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = 3 * (20 << 20) - 1) =>
+        one_of_three().etcd("node1", |etcd| etcd.data.free_bytes = Some(3 * (20 << 20) - 1)) =>
         "QuorumLostSurvivor: refuse I-10";
     room_for_a_large_snapshot:
         one_of_three().snapshot(400).snapshot_file(|file| file.bytes = 4 * GIB) =>
@@ -160,11 +160,11 @@ cases! {
         one_of_three().etcd("node1", |etcd| dirs(etcd, "", "/var/lib/etcd/member/wal/")) =>
         "QuorumLostSurvivor: restore on node1() = node1 ?2";
     a_joiner_without_room_is_refused:
-        one_of_three().fresh("node4").etcd("node4", |etcd| etcd.data.free_bytes = 1000) =>
+        one_of_three().fresh("node4").etcd("node4", |etcd| etcd.data.free_bytes = Some(1000)) =>
         "QuorumLostSurvivor: refuse I-20";
     a_declared_joiner_without_room_is_left_out:
         one_of_three().fresh("node4").declared("node4")
-            .etcd("node4", |etcd| etcd.data.free_bytes = 1000) =>
+            .etcd("node4", |etcd| etcd.data.free_bytes = Some(1000)) =>
         "QuorumLostSurvivor: restore on node1() = node1 ?2";
 
     // Certificates, programs, clocks.
@@ -241,6 +241,18 @@ fn the_room_is_twice_the_database_and_the_snapshot() {
     assert_eq!(restored(&one_of_three()).needs_free_bytes, 3 * database);
     let large = one_of_three().snapshot(400).snapshot_file(|file| file.bytes = GIB);
     assert_eq!(restored(&large).needs_free_bytes, 3 * GIB);
+}
+
+#[test]
+fn free_space_that_is_unknown_is_not_called_too_small() {
+    for (host, expected) in [
+        ("node1", "the free space of `/var/lib/etcd` on node1 is unknown"),
+        ("node4", "node4 cannot join: the free space of `/var/lib/etcd` is unknown"),
+    ] {
+        let lab = one_of_three().fresh("node4").etcd(host, |etcd| etcd.data.free_bytes = None);
+        let refusal = format!("{:?}", refusal(&lab));
+        assert!(refusal.contains(expected), "{refusal}");
+    }
 }
 
 #[test]

@@ -205,7 +205,7 @@ fn files(host: &Host, at: usize) -> EtcdHost {
         data: DataDir {
             path: DIRECTORY.into(),
             content,
-            free_bytes: 1 << 40,
+            free_bytes: Some(1 << 40),
             ..DataDir::default()
         },
         tools,

@@ -13,7 +13,7 @@ impl Lab {
             for name in &etcd.start {
                 let seen = self.status().hosts[name].etcd.clone().unwrap();
                 // What has crashed does so again.
-                let cured = |sign: &LogSign| *sign == LogSign::NoSpace && seen.data.free_bytes > 0;
+                let cured = |sign: &LogSign| *sign == LogSign::NoSpace && seen.data.has_free(1);
                 if seen.log.signs.iter().all(cured) {
                     self = self.renewed(name, |host| host.started = true);
                 }
