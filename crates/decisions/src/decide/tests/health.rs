@@ -102,7 +102,7 @@ fn a_member_with_its_log_elsewhere_is_started() {
 fn severity_follows_what_is_to_be_done() {
     let disk = |free| {
         three().etcd("node2", |it| {
-            (it.data.free_bytes, it.data.size_bytes) = (Some(free), Some(100 * GIB))
+            (it.data.free_bytes, it.data.size_bytes) = (Some(free), Some(100 * GIB));
         })
     };
     for (lab, severity) in [
