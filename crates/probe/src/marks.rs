@@ -19,6 +19,7 @@ pub(super) fn read(host: &Answers, instance: &str, directory: &str) -> Asked<Run
     read_in(host, STATE, instance, directory)
 }
 
+/// Like [`read`], with the runs' state in the directory `state`.
 fn read_in(host: &Answers, state: &str, instance: &str, directory: &str) -> Asked<RunMarks> {
     // A host may have a second etcd.
     let suffix = if instance == "etcd" { String::new() } else { format!("-{instance}") };

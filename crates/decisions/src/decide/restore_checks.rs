@@ -3,6 +3,7 @@
 use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::survivor::db_bytes;
 use rrecover_base::etcd_data::SnapshotFile;
+use rrecover_base::quote;
 use rrecover_diagnosis::etcd_view::{EtcdNode, EtcdView};
 use rrecover_diagnosis::remedy::Remedy;
 use rrecover_state::status::EtcdHost;
@@ -68,7 +69,7 @@ pub(super) fn room(
         let reason = format!("the free space of `{}` on {host} is unknown", data.path);
         return Err(RefusalBuilder::new("I-10", reason).remedy(format!(
             "find out why `df -Pk {}` fails on {host}, then try again",
-            data.path
+            quote(&data.path)
         )));
     };
     if free < needs {

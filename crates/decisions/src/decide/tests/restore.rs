@@ -256,6 +256,16 @@ fn free_space_that_is_unknown_is_not_called_too_small() {
 }
 
 #[test]
+fn a_hosts_path_is_one_word_in_the_advised_command() {
+    let lab = one_of_three().etcd("node1", |it| {
+        (it.data.path, it.data.free_bytes) = ("/my disk;etcd".to_owned(), None);
+        it.config = None;
+    });
+    let refusal = format!("{:?}", refusal(&lab));
+    assert!(refusal.contains("`df -Pk '/my disk;etcd'`"), "{refusal}");
+}
+
+#[test]
 fn learners_only_where_promotion_is_safe() {
     for (version, learner) in [
         ("3.3.27", false),
