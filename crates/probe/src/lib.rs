@@ -11,7 +11,7 @@ mod access;
 mod api;
 mod api_answers;
 mod certificates;
-mod collector;
+pub mod collector;
 mod components;
 mod copied;
 pub mod crash;

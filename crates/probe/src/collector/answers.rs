@@ -27,22 +27,22 @@ fn last_time() -> MutexGuard<'static, Needs> {
 
 /// The answer will be in the next batch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Pending;
+pub struct Pending;
 
 /// A value that depends on a host's answers.
-pub(crate) type Asked<T> = Result<T, Pending>;
+pub type Asked<T> = Result<T, Pending>;
 
 /// Collects values, and goes on after one that is pending, so that all their requests share a batch.
-pub(crate) fn all<T>(values: impl IntoIterator<Item = Asked<T>>) -> Asked<Vec<T>> {
+pub fn all<T>(values: impl IntoIterator<Item = Asked<T>>) -> Asked<Vec<T>> {
     Vec::from_iter(values).into_iter().collect()
 }
 
 /// The result of a command.
 #[derive(Clone, Copy)]
-pub(crate) struct Output<'a> {
-    pub(crate) has_succeeded: bool,
+pub struct Output<'a> {
+    pub has_succeeded: bool,
     /// The lines that are not empty.
-    pub(crate) lines: &'a [String],
+    pub lines: &'a [String],
 }
 
 /// The requests of one kind that a host has answered.
@@ -57,7 +57,7 @@ struct Answered {
 
 /// A host's answers. They may hold secrets, so there is no `Debug`.
 #[derive(Default)]
-pub(crate) struct Answers {
+pub struct Answers {
     host: String,
     answered: HashMap<Kind, Answered>,
     pending: RefCell<IndexSet<Request>>,
@@ -88,119 +88,119 @@ impl Wildcard {
 /// The requests. A `pattern` may have wildcards, and its files are sorted by path. A relative path is never found.
 impl Answers {
     /// Returns the metadata of the files that match.
-    pub(crate) fn statuses(&self, pattern: &str) -> Asked<Vec<(&str, Status)>> {
+    pub fn statuses(&self, pattern: &str) -> Asked<Vec<(&str, Status)>> {
         let found = self.get(Kind::Status, pattern)?.into_iter();
         Ok(found.filter_map(|(path, lines)| Some((path, Status::parse(lines.first()?)?))).collect())
     }
 
     /// Returns the metadata of a file; `None` if it does not exist.
-    pub(crate) fn status(&self, path: &str) -> Asked<Option<Status>> {
+    pub fn status(&self, path: &str) -> Asked<Option<Status>> {
         Ok(self.one(Kind::Status, path)?.and_then(|lines| Status::parse(lines.first()?)))
     }
 
     /// Whether `path` exists. A link counts only if its target does.
-    pub(crate) fn exists(&self, path: &str) -> Asked<bool> {
+    pub fn exists(&self, path: &str) -> Asked<bool> {
         Ok(self.status(path)?.is_some())
     }
 
     /// Whether `path` is a regular file, or a link to one.
-    pub(crate) fn is_file(&self, path: &str) -> Asked<bool> {
+    pub fn is_file(&self, path: &str) -> Asked<bool> {
         Ok(self.status(path)?.is_some_and(|it| it.is_file()))
     }
 
     /// Returns the paths that match, and pass `test` with this option.
-    pub(crate) fn passing(&self, option: &'static str, pattern: &str) -> Asked<Vec<&str>> {
+    pub fn passing(&self, option: &'static str, pattern: &str) -> Asked<Vec<&str>> {
         Ok(self.get(Kind::Test(option), pattern)?.into_iter().map(|it| it.0).collect())
     }
 
     /// Returns the paths that a pattern stands for. Without a wildcard, that is the path itself, even if it is missing.
-    pub(crate) fn expanded<'a>(&'a self, pattern: &'a str) -> Asked<Vec<&'a str>> {
+    pub fn expanded<'a>(&'a self, pattern: &'a str) -> Asked<Vec<&'a str>> {
         if pattern.contains('*') { self.passing("-e", pattern) } else { Ok(vec![pattern]) }
     }
 
     /// Whether a path passes `test` with this option.
-    pub(crate) fn passes(&self, option: &'static str, path: &str) -> Asked<bool> {
+    pub fn passes(&self, option: &'static str, path: &str) -> Asked<bool> {
         Ok(self.one(Kind::Test(option), path)?.is_some())
     }
 
     /// Returns the first line of each file that matches.
-    pub(crate) fn first_lines(&self, pattern: &str) -> Asked<Vec<(&str, &str)>> {
+    pub fn first_lines(&self, pattern: &str) -> Asked<Vec<(&str, &str)>> {
         let found = self.get(Kind::Line, pattern)?.into_iter();
         Ok(found.filter_map(|(path, lines)| Some((path, lines.first()?.as_str()))).collect())
     }
 
     /// Returns the first line of a file; `None` if it is missing or empty.
-    pub(crate) fn first_line(&self, path: &str) -> Asked<Option<&str>> {
+    pub fn first_line(&self, path: &str) -> Asked<Option<&str>> {
         Ok(self.one(Kind::Line, path)?.and_then(|lines| Some(lines.first()?.as_str())))
     }
 
     /// Returns up to 256 KiB of each file that matches, without private keys in PEM. Each line ends with a newline.
-    pub(crate) fn texts(&self, pattern: &str) -> Asked<Vec<(&str, String)>> {
+    pub fn texts(&self, pattern: &str) -> Asked<Vec<(&str, String)>> {
         Ok(self.get(Kind::Text, pattern)?.into_iter().map(|it| (it.0, joined(it.1))).collect())
     }
 
     /// Like [`Self::texts`], for one file.
-    pub(crate) fn text(&self, path: &str) -> Asked<Option<String>> {
+    pub fn text(&self, path: &str) -> Asked<Option<String>> {
         Ok(self.one(Kind::Text, path)?.map(joined))
     }
 
     /// Returns the certificates, the public keys and the public lines of a kubeconfig in each file that matches.
-    pub(crate) fn public_texts(&self, pattern: &str) -> Asked<Vec<(&str, String)>> {
+    pub fn public_texts(&self, pattern: &str) -> Asked<Vec<(&str, String)>> {
         Ok(self.get(Kind::Public, pattern)?.into_iter().map(|it| (it.0, joined(it.1))).collect())
     }
 
     /// Like [`Self::public_texts`], for one file.
-    pub(crate) fn public_text(&self, path: &str) -> Asked<Option<String>> {
+    pub fn public_text(&self, path: &str) -> Asked<Option<String>> {
         Ok(self.one(Kind::Public, path)?.map(joined))
     }
 
     /// Returns the first `limit` bytes of each file that matches. Nothing is left out, so this is not for keys.
-    pub(crate) fn bytes(&self, pattern: &str, limit: usize) -> Asked<Vec<(&str, Vec<u8>)>> {
+    pub fn bytes(&self, pattern: &str, limit: usize) -> Asked<Vec<(&str, Vec<u8>)>> {
         let found = self.get(Kind::Bytes(limit), pattern)?.into_iter();
         Ok(found.filter_map(|it| Some((it.0, STANDARD.decode(it.1.concat()).ok()?))).collect())
     }
 
     /// Returns the SHA-256 of a file; `None` if it is missing, or has 128 KiB or more.
-    pub(crate) fn digest(&self, path: &str) -> Asked<Option<&str>> {
+    pub fn digest(&self, path: &str) -> Asked<Option<&str>> {
         Ok(self.one(Kind::Digest, path)?.and_then(|lines| Some(lines.first()?.as_str())))
     }
 
     /// Returns the files that match, and in which `grep` with these arguments finds a line. The line stays on the host.
-    pub(crate) fn search(&self, arguments: &[&str], pattern: &str) -> Asked<Vec<&str>> {
+    pub fn search(&self, arguments: &[&str], pattern: &str) -> Asked<Vec<&str>> {
         let kind = Kind::Search(arguments.iter().map(ToString::to_string).collect());
         Ok(self.get(kind, pattern)?.into_iter().map(|it| it.0).collect())
     }
 
     /// Like [`Self::search`], for one file.
-    pub(crate) fn contains(&self, arguments: &[&str], path: &str) -> Asked<bool> {
+    pub fn contains(&self, arguments: &[&str], path: &str) -> Asked<bool> {
         Ok(self.search(arguments, path)?.contains(&path))
     }
 
     /// Returns the path of a directory without links; `None` if it is no directory.
-    pub(crate) fn real_directory(&self, path: &str) -> Asked<Option<&str>> {
+    pub fn real_directory(&self, path: &str) -> Asked<Option<&str>> {
         Ok(self.one(Kind::Directory, path)?.and_then(|lines| Some(lines.first()?.as_str())))
     }
 
     /// Returns the files with this name in the directories of `PATH`, and whether each is executable.
-    pub(crate) fn in_path(&self, name: &str) -> Asked<Vec<(&str, bool)>> {
+    pub fn in_path(&self, name: &str) -> Asked<Vec<(&str, bool)>> {
         let lines = self.one(Kind::Binary, name)?.unwrap_or_default().iter();
         Ok(lines.filter_map(|it| it.split_once(' ')).map(|(is, path)| (path, is == "x")).collect())
     }
 
     /// Returns the properties of a systemd unit.
-    pub(crate) fn unit(&self, name: &str) -> Asked<Properties<'_>> {
+    pub fn unit(&self, name: &str) -> Asked<Properties<'_>> {
         Ok(Properties(self.one(Kind::Unit, name)?.unwrap_or_default()))
     }
 
     /// Runs a command.
-    pub(crate) fn run(&self, command: Run) -> Asked<Output<'_>> {
+    pub fn run(&self, command: Run) -> Asked<Output<'_>> {
         let (status, lines) =
             status_and_lines(self.one(Kind::Run(command), "")?.unwrap_or_default());
         Ok(Output { has_succeeded: status == Some(0), lines })
     }
 
     /// Returns all that [`Self::texts`] has fetched so far, and the same for [`Self::public_texts`].
-    pub(crate) fn fetched_texts(&self) -> [Vec<(&str, String)>; 2] {
+    pub fn fetched_texts(&self) -> [Vec<(&str, String)>; 2] {
         [Kind::Text, Kind::Public].map(|kind| {
             let found = self.answered.get(&kind).into_iter().flat_map(|it| &it.found);
             found.map(|(path, lines)| (path.as_str(), joined(lines))).collect()
@@ -211,20 +211,20 @@ impl Answers {
 /// The ways to ask early.
 impl Answers {
     /// Adds what `reader` asks for to the next batch, but no command: its inputs may be wrong.
-    pub(crate) fn guess<T>(&self, reader: impl FnOnce() -> Asked<T>) {
+    pub fn guess<T>(&self, reader: impl FnOnce() -> Asked<T>) {
         let was_guessing = self.is_guessing.replace(true);
         drop(reader());
         self.is_guessing.set(was_guessing);
     }
 
     /// Whether no reader of [`Self::as_last_time`] has finished with this topic on this host.
-    pub(crate) fn is_first_time(&self, topic: &'static str) -> bool {
+    pub fn is_first_time(&self, topic: &'static str) -> bool {
         !last_time().contains_key(&(self.host.clone(), topic))
     }
 
     /// Runs `reader`, and asks at once for all that it has needed the last time on this host. So a host that has not
     /// changed takes one round trip.
-    pub(crate) fn as_last_time<T, E>(
+    pub fn as_last_time<T, E>(
         &self,
         topic: &'static str,
         reader: impl FnOnce() -> Result<T, E>,
@@ -250,7 +250,7 @@ impl Answers {
     }
 
     /// The host's name in the inventory.
-    pub(crate) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         &self.host
     }
 

@@ -12,10 +12,10 @@ mod unit;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub(crate) use answers::{Answers, Asked, Pending, all};
-pub(crate) use request::{Log, Run};
-pub(crate) use status::Status;
-pub(crate) use unit::Properties;
+pub use answers::{Answers, Asked, Pending, all};
+pub use request::{Log, Run};
+pub use status::Status;
+pub use unit::Properties;
 
 use crate::host::LookError;
 use crate::sections::Sections;
@@ -30,7 +30,7 @@ const MOST_ROUND_TRIPS: usize = 20;
 const TIMED_OUT: [i32; 2] = [124, 143];
 
 /// Asks one host, and keeps its answers.
-pub(crate) struct Collector<'a> {
+pub struct Collector<'a> {
     connection: &'a dyn Connection,
     run_as: Option<RunAs>,
     limits: &'a ProbeLimits,
@@ -41,7 +41,7 @@ pub(crate) struct Collector<'a> {
 
 impl<'a> Collector<'a> {
     /// Binaries are searched in `bin_dir` first, unless it is empty.
-    pub(crate) fn new(
+    pub fn new(
         connection: &'a dyn Connection,
         run_as: Option<RunAs>,
         limits: &'a ProbeLimits,
@@ -58,10 +58,7 @@ impl<'a> Collector<'a> {
     ///
     /// # Errors
     /// The host did not answer, or not in time.
-    pub(crate) async fn read<T>(
-        &mut self,
-        reader: impl Fn(&Answers) -> Asked<T>,
-    ) -> Result<T, LookError> {
+    pub async fn read<T>(&mut self, reader: impl Fn(&Answers) -> Asked<T>) -> Result<T, LookError> {
         for _ in 0..MOST_ROUND_TRIPS {
             if let Ok(value) = reader(&self.answers) {
                 return Ok(value);

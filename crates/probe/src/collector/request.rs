@@ -41,7 +41,7 @@ pub(super) enum Kind {
 
 /// A command that changes nothing. It has a timeout, and no input.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct Run {
+pub struct Run {
     words: Vec<String>,
     log: Option<Log>,
     has_errors: bool,
@@ -50,53 +50,53 @@ pub(crate) struct Run {
 
 /// Which lines of a log leave the host. The expressions are those of `awk`, without intervals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(crate) struct Log {
-    pub(crate) keep: &'static str,
-    pub(crate) drop: &'static str,
+pub struct Log {
+    pub keep: &'static str,
+    pub drop: &'static str,
     /// How many lines are read from the start; 0 for all.
-    pub(crate) first: usize,
+    pub first: usize,
 }
 
 impl Log {
     /// Every line, except a kubelet's error that prints a whole container: its environment may have secrets.
-    pub(crate) const ALL: Self = Self { keep: "^", drop: "&Container[{]", first: 0 };
+    pub const ALL: Self = Self { keep: "^", drop: "&Container[{]", first: 0 };
 
     /// Those of [`Self::ALL`] that match.
-    pub(crate) const fn matching(keep: &'static str) -> Self {
+    pub const fn matching(keep: &'static str) -> Self {
         Self { keep, ..Self::ALL }
     }
 }
 
 impl Run {
     /// Returns the command whose fixed first words are in `start`, separated by spaces.
-    pub(crate) fn new(start: &str) -> Self {
+    pub fn new(start: &str) -> Self {
         Self::of("").with(start.split(' '))
     }
 
     /// Returns the command that runs the binary at `path`.
-    pub(crate) fn of(path: &str) -> Self {
+    pub fn of(path: &str) -> Self {
         let words = Some(path.to_owned()).into_iter().filter(|it| !it.is_empty()).collect();
         Self { words, log: None, has_errors: false, is_required: false }
     }
 
     /// Appends arguments.
-    pub(crate) fn with(mut self, words: impl IntoIterator<Item: Into<String>>) -> Self {
+    pub fn with(mut self, words: impl IntoIterator<Item: Into<String>>) -> Self {
         self.words.extend(words.into_iter().map(Into::into));
         self
     }
 
     /// Takes the output as a log, of which at most the last MiB is fetched. The exit status is then unknown.
-    pub(crate) fn log(self, log: Log) -> Self {
+    pub fn log(self, log: Log) -> Self {
         Self { log: Some(log), ..self }
     }
 
     /// Adds standard error to the output.
-    pub(crate) fn with_errors(self) -> Self {
+    pub fn with_errors(self) -> Self {
         Self { has_errors: true, ..self }
     }
 
     /// Makes a timeout fail the probe, because the missing output would be read as a fact.
-    pub(crate) fn required(self) -> Self {
+    pub fn required(self) -> Self {
         Self { is_required: true, ..self }
     }
 }

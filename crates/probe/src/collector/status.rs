@@ -5,20 +5,20 @@ const TYPE: u32 = 0o170_000;
 
 /// The metadata of a file, or of the target of a link. Times are in seconds since 1970.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Status {
+pub struct Status {
     mode: u32,
-    pub(crate) size: u64,
+    pub size: u64,
     /// When the content was last written.
-    pub(crate) written: i64,
+    pub written: i64,
     /// The fraction of `written`, in nanoseconds.
     fraction: u32,
     /// When the content or the metadata last changed.
-    pub(crate) changed: i64,
+    pub changed: i64,
     /// When the file was created, if the file system and `stat` know that.
-    pub(crate) born: Option<i64>,
+    pub born: Option<i64>,
     /// The device and the inode, which all paths of one file share.
-    pub(crate) id: String,
-    pub(crate) is_of_root: bool,
+    pub id: String,
+    pub is_of_root: bool,
     owner: String,
     group: String,
 }
@@ -46,17 +46,17 @@ impl Status {
     }
 
     /// Whether it is a regular file.
-    pub(crate) fn is_file(&self) -> bool {
+    pub fn is_file(&self) -> bool {
         self.mode & TYPE == 0o100_000
     }
 
     /// The octal mode, the owner and the group.
-    pub(crate) fn permissions(&self) -> [String; 3] {
+    pub fn permissions(&self) -> [String; 3] {
         [format!("{:o}", self.mode & !TYPE), self.owner.clone(), self.group.clone()]
     }
 
     /// Orders files by when they were written.
-    pub(crate) fn recency(&self) -> (i64, u32) {
+    pub fn recency(&self) -> (i64, u32) {
         (self.written, self.fraction)
     }
 }

@@ -4,11 +4,11 @@ use rrecover_state::status::Unit;
 
 /// The output of `systemctl show` for one unit. It has no lines if the host has no systemd.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Properties<'a>(pub(super) &'a [String]);
+pub struct Properties<'a>(pub(super) &'a [String]);
 
 impl<'a> Properties<'a> {
     /// The lines `NAME=VALUE`, which may hold secrets.
-    pub(crate) fn lines(self) -> &'a [String] {
+    pub fn lines(self) -> &'a [String] {
         self.0
     }
 
@@ -17,22 +17,22 @@ impl<'a> Properties<'a> {
     }
 
     /// Returns a property; empty if it is not set.
-    pub(crate) fn get(self, name: &'static str) -> &'a str {
+    pub fn get(self, name: &'static str) -> &'a str {
         self.all(name).next().unwrap_or_default()
     }
 
     /// The unit's own name without `.service`. It may have been asked for by an alias.
-    pub(crate) fn name(self) -> Option<&'a str> {
+    pub fn name(self) -> Option<&'a str> {
         self.get("Id").strip_suffix(".service")
     }
 
     /// Whether systemd knows the unit, be it masked or invalid.
-    pub(crate) fn exists(self) -> bool {
+    pub fn exists(self) -> bool {
         !["", "not-found"].contains(&self.get("LoadState"))
     }
 
     /// The state; `Absent` for a unit that systemd does not know.
-    pub(crate) fn state(self) -> Unit {
+    pub fn state(self) -> Unit {
         match self.get("ActiveState") {
             _ if !self.exists() => Unit::Absent,
             "active" | "reloading" | "refreshing" | "deactivating" => Unit::Active,
@@ -44,43 +44,43 @@ impl<'a> Properties<'a> {
     }
 
     /// Whether the unit is up, and is neither stopping nor reloading.
-    pub(crate) fn is_active(self) -> bool {
+    pub fn is_active(self) -> bool {
         self.get("ActiveState") == "active"
     }
 
     /// How often systemd has restarted the unit since it was last started by hand.
-    pub(crate) fn restarts(self) -> u32 {
+    pub fn restarts(self) -> u32 {
         self.get("NRestarts").parse().unwrap_or(0)
     }
 
     /// Whether the unit has been restarted, or is neither active nor stopped.
-    pub(crate) fn is_failing(self) -> bool {
+    pub fn is_failing(self) -> bool {
         self.get("ActiveState") != "inactive" && (!self.is_active() || self.restarts() > 0)
     }
 
     /// The ID of the main process, if it runs.
-    pub(crate) fn pid(self) -> Option<u32> {
+    pub fn pid(self) -> Option<u32> {
         self.get("MainPID").parse().ok().filter(|pid| *pid != 0)
     }
 
     /// The path of the binary or script that the unit starts.
-    pub(crate) fn binary(self) -> Option<&'a str> {
+    pub fn binary(self) -> Option<&'a str> {
         let mut paths = self.all("ExecStart").filter_map(|it| it.strip_prefix("{ path="));
         paths.find(|it| it.starts_with('/'))?.split(' ').next()
     }
 
     /// The path of the unit file.
-    pub(crate) fn fragment(self) -> Option<&'a str> {
+    pub fn fragment(self) -> Option<&'a str> {
         Some(self.get("FragmentPath")).filter(|it| it.starts_with('/'))
     }
 
     /// The paths of the drop-ins that systemd has loaded.
-    pub(crate) fn drop_ins(self) -> impl Iterator<Item = &'a str> {
+    pub fn drop_ins(self) -> impl Iterator<Item = &'a str> {
         self.get("DropInPaths").split_whitespace()
     }
 
     /// The path of each environment file, and whether the unit fails without it.
-    pub(crate) fn environment_files(self) -> impl Iterator<Item = (&'a str, bool)> {
+    pub fn environment_files(self) -> impl Iterator<Item = (&'a str, bool)> {
         // Old versions of systemd have the singular.
         let files = self.all("EnvironmentFiles").chain(self.all("EnvironmentFile"));
         let file = |it: &'a str| (it.rsplit_once(" (").map_or(it, |it| it.0), it.ends_with("=no)"));
