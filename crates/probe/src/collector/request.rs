@@ -5,7 +5,8 @@ use rrecover_base::quote;
 
 /// The properties of a unit that any reader needs.
 const PROPERTIES: &str = "Id,LoadState,ActiveState,UnitFileState,MainPID,NRestarts,\
-                          FragmentPath,DropInPaths,EnvironmentFiles,Environment,ExecStart";
+                          FragmentPath,DropInPaths,EnvironmentFiles,Environment,ExecStart,\
+                          User,SocketGroup,Unit";
 
 /// The lines of a kubeconfig that hold no secret. A line with more than one field does not match.
 const PUBLIC_LINES: &str = r#"^ *(- )?"?(clusters|server|(certificate-authority|client-certificate)(-data)?|client-key)"? *: *[^ {,]*,? *(#.*)?\r?$"#;
@@ -80,22 +81,26 @@ impl Run {
     }
 
     /// Appends arguments.
+    #[must_use]
     pub fn with(mut self, words: impl IntoIterator<Item: Into<String>>) -> Self {
         self.words.extend(words.into_iter().map(Into::into));
         self
     }
 
     /// Takes the output as a log, of which at most the last MiB is fetched. The exit status is then unknown.
+    #[must_use]
     pub fn log(self, log: Log) -> Self {
         Self { log: Some(log), ..self }
     }
 
     /// Adds standard error to the output.
+    #[must_use]
     pub fn with_errors(self) -> Self {
         Self { has_errors: true, ..self }
     }
 
     /// Makes a timeout fail the probe, because the missing output would be read as a fact.
+    #[must_use]
     pub fn required(self) -> Self {
         Self { is_required: true, ..self }
     }
