@@ -75,6 +75,7 @@ pub use listening::listening;
 pub use log::blames_data;
 pub use manifest::manifest;
 pub use past::{data_directories, stored_objects};
+pub use script::of_any_length;
 pub use server::server_layout;
 pub use shared_scripts::*;
 pub use stored::progress_of;

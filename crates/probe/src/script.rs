@@ -2,7 +2,7 @@
 
 use super::ProbeLimits;
 use super::host::LookError;
-use rrecover_ssh::{Command, Connection, Output, RunAs, Sink, TransportError};
+use rrecover_ssh::{Command, Connection, Input, Output, RunAs, Sink, TransportError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio::time::{Instant, sleep_until};
 use zeroize::Zeroizing;
@@ -11,6 +11,8 @@ use zeroize::Zeroizing;
 const OPTIONAL: [&str; 4] = ["crash", "database", "log", "slow"];
 /// The output limit in bytes. It is larger than the output of any probe.
 const MOST_BYTES: usize = 64 << 20;
+/// The longest script that is sent as an argument. Quoting makes it longer, and Linux accepts 128 KiB.
+const LONGEST_ARGUMENT: usize = 64 << 10;
 
 pub(super) struct Answer {
     /// The script's complete sections, ending with the section `end`. The text may contain a private key.
@@ -45,6 +47,14 @@ fn silence(limits: &ProbeLimits, begun: bool) -> Duration {
     least.max(limits.host + limits.busy_host)
 }
 
+/// Returns the command that runs a script. One that may not fit on a command line is sent over standard input.
+pub fn of_any_length(script: String) -> Command {
+    if script.len() <= LONGEST_ARGUMENT {
+        return Command::new(script);
+    }
+    Command::new(r#"script=$(cat) && eval "$script""#).whole_stdin(Input::Bytes(script.into()))
+}
+
 /// Runs `script` until it exits, stays silent for too long, or exceeds `limits.total`.
 ///
 /// # Errors
@@ -56,7 +66,7 @@ pub(super) async fn run(
     limits: &ProbeLimits,
 ) -> Result<Answer, LookError> {
     let (sender, mut pieces) = tokio::sync::mpsc::channel(16);
-    let command = Command::new(script).run_as(run_as).stdout(Sink::Pieces(sender));
+    let command = of_any_length(script).run_as(run_as).stdout(Sink::Pieces(sender));
     let mut running = connection.run(command.deadline(limits.total));
     let begun = Instant::now();
     let mut printed = Printed::default();

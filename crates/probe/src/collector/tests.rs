@@ -74,6 +74,14 @@ async fn a_text_keeps_every_character_and_cannot_pose_as_another_file() {
 }
 
 #[tokio::test]
+async fn a_batch_may_be_longer_than_a_command_line() {
+    let place = Directory::with(&[("4999", "")]);
+    let found =
+        place.read(|host| all((0..5000).map(|it| host.exists(&place.path(&format!("{it:/>30}"))))));
+    assert_eq!(found.await.iter().position(|it| *it), Some(4999));
+}
+
+#[tokio::test]
 async fn bytes_arrive_unchanged_up_to_their_limit() {
     let place = Directory::with(&[]);
     let (path, bytes) = (place.path("all"), Vec::from_iter(0..=255));
