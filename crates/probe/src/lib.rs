@@ -38,6 +38,7 @@ mod manifest;
 mod marks;
 mod node;
 mod objects;
+pub mod parts;
 mod past;
 mod peer;
 mod peer_port;

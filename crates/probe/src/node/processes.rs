@@ -76,7 +76,7 @@ pub(super) fn age(host: &Answers, pid: u32) -> Asked<Option<i64>> {
 }
 
 /// Returns when a process started, in seconds since 1970. Every probe gets the same value.
-pub(super) fn started(host: &Answers, pid: u32) -> Asked<Option<i64>> {
+pub(crate) fn started(host: &Answers, pid: u32) -> Asked<Option<i64>> {
     let (kernel, start) = (host.text("/proc/stat"), start(host, pid));
     let boot = kernel?
         .and_then(|it| it.lines().find_map(|it| it.strip_prefix("btime ")?.parse::<i64>().ok()));

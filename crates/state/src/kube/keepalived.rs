@@ -55,6 +55,17 @@ pub fn election(text: &str) -> f64 {
     seconds.min(120.0)
 }
 
+/// Returns the addresses that keepalived can hold.
+pub fn virtual_addresses(text: &str) -> Vec<IpAddr> {
+    let words = Vec::from_iter(words(text).into_iter().map(|it| &text[it]));
+    let lists = words.split(|it| it.starts_with("virtual_ipaddress")).skip(1);
+    let pairs = lists.flat_map(|list| list.windows(2).take_while(|it| it[1] != "}"));
+    pairs
+        .filter(|it| it[0] != "brd")
+        .filter_map(|it| it[1].split('/').next()?.parse().ok())
+        .collect()
+}
+
 /// Turns each `MASTER` instance into a `BACKUP` one. Its priority falls by only one, so that the weight of a check
 /// script still moves the address to this host.
 pub(crate) fn as_backup(text: &str) -> String {
@@ -162,6 +173,13 @@ mod tests {
         let texts =
             ["# advert_int 9", "advert_int 2.5", "interval 3 rise 2 init_fail", "advert_int inf"];
         assert_eq!(texts.map(|it| election(it).to_string()), ["5", "11", "11", "120"]);
+    }
+
+    #[test]
+    fn only_the_addresses_in_a_virtual_list_are_held() {
+        let text = "unicast_peer { 10.0.0.2 }\nvirtual_ipaddress{10.0.0.9/24 brd 10.0.0.255 dev eth0.1\n\
+                    # 10.0.0.8\n}\nvirtual_ipaddress_excluded {\n FD00::9/64\n}\nunicast_src_ip 10.0.0.1";
+        assert_eq!(virtual_addresses(text), addresses("10.0.0.9 fd00::9"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ pub const API_PORT: u16 = 6443;
 /// kubeadm writes the kubelet's configuration and certificates here, whatever the kubelet's `--root-dir`.
 pub const KUBELET_DIR: &str = "/var/lib/kubelet";
 pub const POD_LOG_DIR: &str = "/var/log/pods";
-pub(crate) const CNI_DIR: &str = "/opt/cni/bin";
+pub const CNI_DIR: &str = "/opt/cni/bin";
 
 pub const ETCD_DATA_DIR: &str = "/var/lib/etcd";
 pub const ETCD_CLIENT_PORT: u16 = 2379;
