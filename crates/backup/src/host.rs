@@ -3,12 +3,11 @@
 use super::images::Export;
 use bytes::Bytes;
 use rrecover_probe as probe;
-use rrecover_probe::{
-    ENDPOINT_PARTS, NODE_EXTRAS, NODE_ORIGINS, NODE_PARTS, ProbeLimits, SAVED_PARTS, SYSCTLS,
-};
+use rrecover_probe::ProbeLimits;
+use rrecover_probe::parts::{Inspector, Parts, SAVED_PARTS, inspect};
 use rrecover_shell::{adapt, variables};
 use rrecover_ssh::files::words;
-use rrecover_ssh::{Command, Connection, RunAs, Sink};
+use rrecover_ssh::{Command, Connection, Input, Output, RunAs, Sink};
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::layout::{ETCD_BINARIES, KubeLayout, Layout};
 use rrecover_state::paths::EtcdPaths;
@@ -50,45 +49,41 @@ impl Host {
         into: Sender<Bytes>,
     ) -> Result<BTreeSet<String>, String> {
         let kube = self.kube_layout(etcd, kube).await?;
-        let pods = &kube.pods;
-        let inputs = pods.iter().flat_map(|pod| pod.inputs_on_host().chain([pod.path.clone()]));
-        let logs = pods.iter().filter_map(|pod| pod.on_host(pod.flags.get("audit-log-path")?));
-        let [inputs, logs] =
-            [inputs.collect(), logs.collect()].map(|paths: Vec<_>| paths.join("\n"));
         let layout = self.layout(etcd).await?;
         let named = layout.settings.iter().filter(|(key, _)| key.ends_with("_FILE"));
         let named = named.map(|(_, setting)| setting.value.as_str());
         let etcd_files: Vec<&str> =
             layout.files.iter().map(String::as_str).chain(named).chain(ca_key).collect();
+        let start = |host: &Inspector<'_>| {
+            (host.node_files(), host.unit_files(&etcd.unit), host.saved_files())
+        };
+        let (node_files, server_files, search) = self.inspect(&kube, "files", start).await?;
         let settings = variables(&[
-            ("inputs", &inputs),
-            ("logs", &logs),
             ("cert_dir", &etcd.cert_dir),
             ("unit", &etcd.unit),
             ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
-            ("proxy", &"no".to_owned()),
+            ("node_files", &node_files.join(" ")),
+            ("server_files", &server_files.join(" ")),
         ]);
-        let extras = format!(
-            "node_extras() (\n{SYSCTLS}{NODE_EXTRAS})\nendpoint() (\n{ENDPOINT_PARTS}endpoint_parts)\n"
-        );
-        let script = concat!(include_str!("host_inputs.sh"), include_str!("host_files.sh"));
-        let remarks = self
-            .send_with_remarks(
-                rrecover_shell::for_kubernetes(&kube)
-                    + &settings
-                    + &extras
-                    + &probe::server_layout()
-                    + &adapt::backup()
-                    + script,
-                into,
-            )
-            .await?;
-        Ok(remarks
-            .lines()
-            .filter_map(|line| Some(line.strip_prefix("unsaved ")?.to_owned()))
-            .collect())
+        let script = rrecover_shell::for_kubernetes(&kube)
+            + &settings
+            + &probe::server_layout()
+            + &adapt::backup()
+            + include_str!("host_files.sh");
+        let links = self.run(Command::new(format!("{script}usual | links"))).await?.stdout_text();
+        let host = (&*self.connection, self.run_as.clone());
+        let found = Box::pin(search.complete(host, &kube, links.lines())).await;
+        let found = found.map_err(|error| error.to_string())?;
+        // The mode of a directory may be all that protects a key in it. `/.` takes that from the target of a link. /tmp
+        // protects nothing, and tar fails if a directory changes while it is read.
+        let above =
+            found.paths.iter().flat_map(|it| it.match_indices('/').map(|(at, _)| &it[..at]));
+        let above = above.filter(|it| !["", "/tmp"].contains(it)).map(|it| format!("{it}/.\n"));
+        let named: String = found.paths.iter().map(|it| format!("{it}\n")).chain(above).collect();
+        let archive = Command::new(script + "archive").whole_stdin(Input::Bytes(named.into()));
+        self.run(archive.stdout(Sink::Pieces(into))).await.map(|_| found.unsaved)
     }
 
     /// Sends what etcd holds for its old API, where that is on.
@@ -116,8 +111,10 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        // It ends where no kubelet runs.
-        self.send_programs(etcd, kube, NODE_PARTS, into).await
+        let parts = |host: &Inspector<'_>| {
+            host.node(false).map_or_default(|node| host.with_endpoint(node, false))
+        };
+        self.send_programs(etcd, &*self.kube_layout(etcd, kube).await?, parts, into).await
     }
 
     /// The same for an etcd host whose kubelet runs only etcd. That kubelet's drop-ins would break a node, and are among
@@ -128,8 +125,12 @@ impl Host {
         kube: &KubePaths,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        let node = format!("(\n{NODE_PARTS}) | grep -vF /etc/systemd/system/kubelet.service.d/");
-        self.send_programs(etcd, kube, &node, into).await
+        let parts = |host: &Inspector<'_>| {
+            let mut node = host.node(false).unwrap_or_default();
+            node.retain(|_, path| !path.contains("/etc/systemd/system/kubelet.service.d/"));
+            host.with_endpoint(node, false)
+        };
+        self.send_programs(etcd, &*self.kube_layout(etcd, kube).await?, parts, into).await
     }
 
     /// Sends what makes the host a load balancer for the API of the control plane with the layout `plane`, as a `tar`.
@@ -140,39 +141,33 @@ impl Host {
         plane: Option<&KubeLayout>,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
-        let of_plane = plane.map(|it| {
-            variables(&[
-                ("api_endpoint", &*it.api_endpoint),
-                ("admin_endpoint", &it.admin_endpoint),
-                ("api_port", &it.api_port),
-            ])
-        });
-        let node = format!("(\n{NODE_PARTS})\n{}", of_plane.unwrap_or_default());
-        self.send_programs(etcd, kube, &node, into).await
+        let mut layout = self.kube_layout(etcd, kube).await?;
+        if let Some(plane) = plane {
+            layout.api_endpoint.clone_from(&plane.api_endpoint);
+            layout.admin_endpoint.clone_from(&plane.admin_endpoint);
+            layout.api_port.clone_from(&plane.api_port);
+        }
+        let parts =
+            |host: &Inspector<'_>| host.with_endpoint(host.node(false).unwrap_or_default(), false);
+        self.send_programs(etcd, &layout, parts, into).await
     }
 
-    /// `node` is the shell code that lists the parts of a node. Those of the endpoint follow, unless it exits.
+    /// Sends the binaries of etcd and of the distribution, and the `parts` with their origins.
     async fn send_programs(
         &self,
         etcd: &EtcdPaths,
-        kube: &KubePaths,
-        node: &str,
+        kube: &KubeLayout,
+        parts: impl Fn(&Inspector<'_>) -> Parts,
         into: Sender<Bytes>,
     ) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
+        let parts = self.inspect(kube, "programs", |host| host.with_origins(parts(host))).await?;
         let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
-        let settings = variables(&[
-            ("etcd_binaries", &binaries.cloned().collect::<Vec<_>>().join("\n")),
-            ("proxy", &"no".to_owned()),
-            ("unit", &etcd.unit),
-            ("saved_parts", &SAVED_PARTS.to_owned()),
-        ]);
-        let parts =
-            format!("node_parts() (\n{node}\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_ORIGINS}");
-        let start = rrecover_shell::for_kubernetes(&*self.kube_layout(etcd, kube).await?);
-        let adapt = probe::server_layout() + &adapt::backup();
-        self.send(start + &settings + &parts + &adapt + include_str!("host_programs.sh"), into)
-            .await
+        let script = rrecover_shell::for_kubernetes(kube)
+            + &variables(&[("unit", &etcd.unit)])
+            + &probe::server_layout()
+            + &programs_script(&parts, binaries.map(String::as_str));
+        self.send(script, into).await
     }
 
     /// Sends the images of the host's containers, as their runtime exports them. Fails if the control plane needs one
@@ -214,25 +209,42 @@ impl Host {
 
     /// Sends what a script prints.
     pub(crate) async fn send(&self, script: String, into: Sender<Bytes>) -> Result<(), String> {
-        self.send_with_remarks(script, into).await.map(drop)
+        self.run(probe::of_any_length(script).stdout(Sink::Pieces(into))).await.map(drop)
     }
 
-    /// The same, and returns its standard error.
-    async fn send_with_remarks(
-        &self,
-        script: String,
-        into: Sender<Bytes>,
-    ) -> Result<String, String> {
-        let command = Command::new(script)
-            .run_as(self.run_as.clone())
-            .stdout(Sink::Pieces(into))
-            .deadline(DEADLINE);
-        match self.connection.run(command).await {
-            Ok(output) if output.success() => Ok(output.stderr_text()),
+    async fn run(&self, command: Command) -> Result<Output, String> {
+        match self.connection.run(command.run_as(self.run_as.clone()).deadline(DEADLINE)).await {
+            Ok(output) if output.success() => Ok(output),
             Ok(output) => Err(words(&output)),
             Err(error) => Err(error.to_string()),
         }
     }
+
+    async fn inspect<T>(
+        &self,
+        layout: &KubeLayout,
+        topic: &'static str,
+        reader: impl Fn(&Inspector<'_>) -> T,
+    ) -> Result<T, String> {
+        let host = (&*self.connection, self.run_as.clone());
+        inspect(host, layout, Some(topic), reader).await.map_err(|error| error.to_string())
+    }
+}
+
+/// Returns the script that archives a host's `parts`, and more `binaries`.
+pub(crate) fn programs_script<'a>(
+    parts: &'a Parts,
+    binaries: impl Iterator<Item = &'a str>,
+) -> String {
+    let optional = &parts.paths(&["optional", "library"]) - &parts.paths(&["adapted"]);
+    let paths = (&parts.paths(&["program", "file"]) - &optional).into_iter().chain(binaries);
+    let settings = variables(&[
+        ("parts", parts.text.as_str()),
+        ("paths", &Vec::from_iter(paths).join("\n")),
+        ("optional", &Vec::from_iter(optional).join("\n")),
+        ("saved_parts", SAVED_PARTS),
+    ]);
+    settings + &adapt::backup() + include_str!("host_programs.sh")
 }
 
 #[cfg(test)]

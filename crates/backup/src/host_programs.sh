@@ -1,9 +1,9 @@
 # shellcheck shell=sh
 # Writes the binaries and units of a node and an etcd member to standard output as one tar, so that a host can be set
-# up offline. Host-specific files are saved by host_files.sh. The caller defines `node_parts`, `with_origins`, and
-# `adapt_backup`, in which distributions add to `binaries`, and to the directories of `archives`. The list of the parts
-# goes into the directory `saved_parts`.
-: inputs "${etcd_binaries-} ${saved_parts-} ${unit-}"
+# up offline. Host-specific files are saved by host_files.sh. The caller defines `adapt_backup`, in which
+# distributions add to `binaries`, and to the directories of `archives`. The list `parts` and the `optional` files go
+# into the directory `saved_parts`, and the `paths` keep their places.
+: inputs "${optional-} ${parts-} ${paths-} ${saved_parts-} ${unit-}"
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too
 binaries='etcd etcdctl etcdutl' files='' archives=''
@@ -11,13 +11,9 @@ other_binaries() { :; }
 locate_server "$unit"
 adapt_backup
 
-parts=$(node_parts 2>/dev/null | with_origins)
-listed() { printf '%s\n' "$parts" | awk -F '\t' -v "words=^($1)\$" '$1 ~ words { print $2 }' | sort -u; }
-optional=$(listed 'optional|library' | grep -vxF -e "$(listed adapted)")
 paths() {
-	listed 'program|file' | grep -vxF -e "$optional"
+	printf '%s\n' "$paths"
 	for one in $binaries; do command -v "$one"; done
-	printf '%s\n' "${etcd_binaries?}"
 	for one in $archives; do find -L "$one" -type f 2>/dev/null; done
 	other_binaries
 }
@@ -26,7 +22,7 @@ paths() {
 set --
 if [ -n "$parts" ] && room=$(mktemp -d); then
 	trap 'rm -rf "$room"' EXIT
-	(umask 077 && mkdir -p "$room/$saved_parts") && printf '%s\n' "$parts" >"$room/$saved_parts/list" || exit
+	(umask 077 && mkdir -p "$room/$saved_parts") && printf %s "$parts" >"$room/$saved_parts/list" || exit
 	printf '%s\n' "$optional" | while IFS= read -r path; do
 		[ -z "$path" ] || { mkdir -p "$room/$saved_parts/optional${path%/*}" && ln -s "$path" "$room/$saved_parts/optional$path"; }
 	done

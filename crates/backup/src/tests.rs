@@ -241,16 +241,12 @@ async fn a_directory_behind_a_link_and_manifests_elsewhere_are_saved() {
 fn programs_for_others_have_nothing_that_names_their_host() {
     let scratch = tempfile::tempdir().unwrap();
     let path = |name: &str| scratch.path().join(name).display().to_string();
-    let mut said = String::new();
+    let mut parts = rrecover_probe::parts::Parts::default();
     for kind in ["program", "file", "own"] {
         std::fs::write(path(kind), kind).unwrap();
-        said += &format!("printf '%s\\t%s\\n' {kind} {}\n", path(kind));
+        parts.add(kind, [path(kind)]);
     }
-    let script = format!(
-        "saved_parts=parts\nwith_origins() {{ cat; }}\nnode_parts() {{\n{said}}}\n{}{}",
-        rrecover_shell::adapt::backup(),
-        include_str!("host_programs.sh")
-    );
+    let script = crate::host::programs_script(&parts, std::iter::empty());
     let output = Command::new("sh").args(["-c", &script]).output().unwrap();
     std::fs::write(path("tar"), output.stdout).unwrap();
     let names = names(scratch.path().join("tar").as_path());

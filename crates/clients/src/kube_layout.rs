@@ -3,6 +3,7 @@
 use rrecover_playbook::modules::args::{whole_number, wrong};
 use rrecover_playbook::modules::host_script::{HostScript, absolute, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError};
+use rrecover_probe::parts::Inspector;
 use rrecover_probe::{self as probe, ProbeLimits};
 use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::kube::paths::KubePaths;
@@ -22,6 +23,17 @@ pub async fn kube_layout(context: &Context, args: &Args) -> Result<Box<KubeLayou
         &limits,
     ))
     .await?)
+}
+
+/// Returns the value of `reader` on the task's host. See [`probe::parts::inspect`].
+pub async fn inspect<T>(
+    context: &Context,
+    layout: &KubeLayout,
+    topic: Option<&'static str>,
+    reader: impl Fn(&Inspector<'_>) -> T,
+) -> Result<T, ModuleError> {
+    let host = (&*context.connection, context.run_as.clone());
+    Ok(probe::parts::inspect(host, layout, topic, reader).await?)
 }
 
 /// Returns a script that starts with the variables of [`kube_layout`] and the preamble.

@@ -8,6 +8,7 @@ use indexmap::IndexSet;
 use rrecover_base::error::Failure;
 use rrecover_decisions::decision::Decision;
 use rrecover_playbook::plan::{Plan, PlannedPlay, Settled};
+use rrecover_probe::parts::inspect;
 use rrecover_probe::{ProbeLimits, kube_layout};
 use rrecover_shell::variables;
 use rrecover_ssh::{Command, Output, Pool};
@@ -46,19 +47,19 @@ impl Run {
         let is_rebuilt = |host: &str| planned.decision.rebuild.iter().any(|one| one.host == host);
         let mut surveys = Vec::new();
         for need in all.values().flatten().collect::<BTreeSet<_>>() {
-            let Some((peer, script)) = need.survey() else { continue };
+            let Some(peer) = need.peer() else { continue };
             if reached(&peer.to_owned()) && !is_rebuilt(peer) {
-                let mut prelude = self.script(peer, planned)?;
                 let declared = self.session.declared_layout(peer)?;
                 surveys.push(async move {
-                    // A playbook may name a peer that the inventory does not list as a node.
-                    if planned.status.hosts.get(peer)?.kube().is_none() {
-                        prelude += &rrecover_shell::for_kubernetes(
-                            &*read_layout(pool, peer, &declared).await?,
-                        );
-                    }
-                    let output = output(pool, peer, prelude + &script);
-                    output.await.filter(Output::success).map(|it| (need, it.stdout_text()))
+                    let layout = match planned.status.hosts.get(peer)?.kube() {
+                        Some(kube) => kube.layout.clone(),
+                        // A playbook may name a peer that the inventory does not list as a node.
+                        None => read_layout(pool, peer, &declared).await?,
+                    };
+                    let connection = pool.connect(peer).await.ok()?;
+                    let host = (&*connection, pool.run_as(peer));
+                    let survey = inspect(host, &layout, None, |peer| need.survey(peer));
+                    Some((need, survey.await.ok()??))
                 });
             }
         }

@@ -4,9 +4,8 @@
 //! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies. Otherwise a
 //! recovery that would work is refused.
 
-use super::kubeadm::SHARED_FILES;
 use rrecover_base::quote;
-use rrecover_probe::{ENDPOINT_PARTS, NODE_EXTRAS, NODE_PARTS, SYSCTLS};
+use rrecover_probe::parts::Inspector;
 use serde_json::{Map, Value};
 
 /// A prerequisite that a step has on a host.
@@ -155,35 +154,40 @@ fn administrator(module: &str, args: &Map<String, Value>) -> Option<(Option<Stri
 }
 
 impl Need {
-    /// Returns the peer that this need depends on, and a read-only script to run there after `needs.sh`. If the script
-    /// fails, the peer may not be ready yet, and the check is left to the step itself.
-    pub fn survey(&self) -> Option<(&str, String)> {
+    /// Returns the peer that this need depends on.
+    pub fn peer(&self) -> Option<&str> {
         match self {
-            Self::LikeNode { peer, docker } => {
-                let docker = if *docker { "yes" } else { "no" };
-                Some((peer, format!("proxy=no docker={docker}\n{NODE_PARTS}")))
+            Self::LikeNode { peer, .. }
+            | Self::SharedFiles { peer, .. }
+            | Self::Uncopied { peer, .. } => Some(peer),
+            _ => None,
+        }
+    }
+
+    /// Returns what [`Self::check`] has to know of that peer. If the peer is not ready yet, it is `None`, and the check
+    /// is left to the step itself.
+    pub fn survey(&self, peer: &Inspector<'_>) -> Option<String> {
+        match *self {
+            Self::LikeNode { docker: true, .. } => Some(peer.runtime("docker").text),
+            Self::LikeNode { .. } => Some(peer.node(false)?.text),
+            Self::SharedFiles { external, .. } => {
+                let mut missing = peer.shared_files(external);
+                missing.retain(|path| !peer.is("-f", path));
+                peer.can_share_files().then(|| Vec::from_iter(missing).join("\n"))
             }
-            Self::SharedFiles { peer, external } => {
-                let external = if *external { "yes" } else { "" };
-                Some((
-                    peer,
-                    format!(
-                        "control_plane=yes external={external}\n(\n{SHARED_FILES}) | missing_files"
-                    ),
-                ))
-            }
-            Self::Uncopied { peer, worker } => {
-                let proxy = if *worker { "yes" } else { "no" };
-                let both = format!(
-                    "{SYSCTLS}(\n{NODE_PARTS}) || exit\n(\n{ENDPOINT_PARTS}endpoint_parts)\n{NODE_EXTRAS}"
-                );
-                Some((peer, format!("proxy={proxy} docker=no\n{both}")))
+            Self::Uncopied { worker, .. } => {
+                let (node, extras) = (peer.node(worker), peer.extras(worker));
+                let mut copied = peer.with_endpoint(extras.clone(), worker);
+                copied.text += &node?.text;
+                let mut others = extras.values("other");
+                others.retain(|path| copied.lines().all(|it| it.0 == "other" || it.1 != path));
+                Some(others.join("\n"))
             }
             _ => None,
         }
     }
 
-    /// Returns shell code that prints this need if unmet. Run it after `needs.sh`. `survey` is the peer's output.
+    /// Returns shell code that prints this need if unmet. Run it after `needs.sh`. `survey` is that of the peer.
     pub fn check(&self, survey: &str) -> String {
         match self {
             Self::Binary(name) => format!("need_binary {name}"),

@@ -76,7 +76,7 @@ need_module() {
 		echo "kernel $(uname -r) lacks the module \`$1\`, which $2 has loaded: install its package, such as kernel-modules-extra"
 }
 
-# need_like_node PEER PARTS: PARTS is the output of node_parts.sh on PEER.
+# need_like_node PEER PARTS: PARTS is the list of PEER's parts.
 need_like_node() {
 	printf '%s\n' "$2" | while IFS='	' read -r word value; do
 		case $word in
@@ -88,11 +88,6 @@ need_like_node() {
 	done
 }
 
-# Prints those of the absolute paths on standard input that are not files.
-missing_files() {
-	grep '^/' | while IFS= read -r path; do [ -f "$path" ] || printf '%s\n' "$path"; done
-}
-
 # need_shared_files PEER MISSING: reports the files that PEER lacks, unless this host has joined and so has its own.
 need_shared_files() {
 	[ ! -f "$config_dir/kubelet.conf" ] || return 0
@@ -102,9 +97,8 @@ need_shared_files() {
 	case $2 in *ca.key*) echo "if the CA is external, add \`-e kube_signing_dir=DIRECTORY\` to get signing requests" ;; esac
 }
 
-# note_uncopied PEER SURVEY: SURVEY is the output of node_parts.sh and node_extras.sh on PEER.
+# note_uncopied PEER PATHS: PATHS has a line for each of PEER's files that is not copied.
 note_uncopied() {
-	copied=$(printf '%s\n' "$2" | grep -v '^other' | cut -f 2)
-	files=$(printf '%s\n' "$2" | sed -n 's/^other	//p' | grep -vxF -e "$copied" | missing_files | sed 's/^/, /' | tr -d '\n')
+	files=$(printf '%s\n' "$2" | while IFS= read -r path; do [ -z "$path" ] || [ -f "$path" ] || printf ', %s' "$path"; done)
 	[ -z "$files" ] || echo "note: will not get these files from $1: ${files#, }"
 }

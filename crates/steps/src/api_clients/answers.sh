@@ -1,18 +1,13 @@
 # shellcheck shell=sh
 # Waits until `server` answers with a certificate of the cluster for `server_name`.
-#   verify  what that name is: ip or hostname
-#   limit   the seconds to wait
-: inputs "${kubelet_kubeconfig-} ${limit-} ${server-} ${server_name-} ${verify-}"
-
-# Prints the CA that the kubelet trusts.
-kubelet_ca_pem() {
-	sed -n 's/^ *certificate-authority-data: *//p' "$kubelet_kubeconfig" | tr -d '"' | base64 -d
-	sed -n 's/^ *certificate-authority: *//p' "$kubelet_kubeconfig" | tr -d '"' | while IFS= read -r path; do cat -- "$path"; done
-}
+#   trusted  the CAs that the kubelet trusts, in PEM
+#   verify   what that name is: ip or hostname
+#   limit    the seconds to wait
+: inputs "${limit-} ${server-} ${server_name-} ${trusted-} ${verify-}"
 
 ca=$(mktemp) || exit
 trap 'rm -f "$ca"' EXIT
-kubelet_ca_pem >"$ca"
+printf '%s\n' "$trusted" >"$ca"
 end=$(($(date +%s) + limit))
 until said=$(timeout 10 openssl s_client -connect "$server" -CAfile "$ca" -no-CApath -partial_chain -verify_return_error \
 	"-verify_$verify" "$server_name" 2>&1 </dev/null); do

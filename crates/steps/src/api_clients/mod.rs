@@ -4,7 +4,7 @@ use super::args::{whole_number, wrong};
 use super::host_script::run_directory;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout, script_of};
 use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_probe::try_as_kubelet;
 use rrecover_state::kube::edge::Stage;
@@ -83,7 +83,10 @@ async fn must_answer(
     limit: u64,
 ) -> Result<(), ModuleError> {
     let name = host_of(server);
+    let trusted =
+        inspect(context, layout, None, |it| it.kubelet_certificates("certificate-authority"));
     let script = script_of(layout)
+        .set("trusted", &trusted.await?.join("\n"))
         .set("server", server)
         .set("server_name", name)
         .set("verify", if name.parse::<IpAddr>().is_ok() { "ip" } else { "hostname" })

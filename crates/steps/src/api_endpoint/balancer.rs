@@ -4,9 +4,9 @@ use super::Host;
 use crate::ModuleError;
 use crate::api_proxy::upstreams::{Proxy, Server, with_servers};
 use crate::peer_copy::{look, read, write};
-use rrecover_base::quote;
-use rrecover_clients::kube_layout::kube_layout;
+use rrecover_clients::kube_layout::{inspect, kube_layout};
 use rrecover_clients::kubectl::POLL;
+use rrecover_probe::parts::{Inspector, endpoint_ports};
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::url::{bracketed, host_of};
 use std::net::IpAddr;
@@ -22,11 +22,10 @@ impl Host<'_> {
     /// # Errors
     /// It would drop the API's traffic while it holds the virtual address.
     pub(super) async fn serves_like(&self, peer: &Host<'_>) -> Result<(), ModuleError> {
-        let ports = "endpoint_servers | sed -n 's/.*:\\([0-9][0-9]*\\)$/\\1/p' | sort -u";
         let (from, end) = (peer.context.connection.host(), Instant::now() + START);
-        for port in peer.lines("reading the endpoint's port", ports).await? {
-            let listens = format!("listens {port}");
-            while !self.succeeds(&listens).await? && peer.succeeds(&listens).await? {
+        for port in endpoint_ports(&peer.layout) {
+            let listens = |host: &Inspector<'_>| host.listens(port);
+            while !self.inspect("port", listens).await? && peer.inspect("port", listens).await? {
                 if Instant::now() >= end {
                     let why = format!(
                         "nothing listens on the endpoint's port {port}, unlike on `{from}`"
@@ -35,9 +34,11 @@ impl Host<'_> {
                 }
                 tokio::time::sleep(POLL).await;
             }
-            let [ours, theirs] = [&self.layout, &peer.layout]
-                .map(|it| format!("connects {}:{port}", quote(&bracketed(&it.node_address))));
-            if !peer.succeeds(&ours).await? && self.succeeds(&theirs).await? {
+            let connects = async |from: &Host<'_>, to: &Host<'_>| {
+                let address = format!("{}:{port}", bracketed(&to.layout.node_address));
+                inspect(from.context, &from.layout, None, |it| it.connects(&address)).await
+            };
+            if !connects(peer, self).await? && connects(self, peer).await? {
                 let why = format!(
                     "`{from}` cannot connect to the endpoint's port {port}: check the firewall"
                 );
@@ -54,10 +55,8 @@ impl Host<'_> {
             if self.context.check || units.iter().all(|it| it != unit) {
                 continue;
             }
-            let find = format!("upstream_file {unit} || :");
-            let Some(path) = self.lines("finding the API servers", &find).await?.pop() else {
-                continue;
-            };
+            let find = |host: &Inspector<'_>| host.upstream_file(host.balancer_files(unit), &[]);
+            let Some(path) = self.inspect("balancer", find).await? else { continue };
             let text = read(self.context, &path).await?;
             let port = format!(":{}", self.layout.api_port);
             let mut listed = text

@@ -25,7 +25,7 @@ impl Host<'_> {
     /// Applies `edit` to each configuration file, and returns the paths of those that it has changed.
     async fn edit(&self, edit: impl Fn(&str) -> String) -> Result<Vec<String>, ModuleError> {
         let mut changed = Vec::new();
-        for path in self.lines("finding keepalived's configuration", "keepalived_files").await? {
+        for path in self.inspect("keepalived", |it| it.keepalived_files()).await? {
             let before = read(self.context, &path).await?;
             let after = edit(&before);
             if after == before {
@@ -73,7 +73,7 @@ impl Host<'_> {
 
     /// Lets a keepalived that has other instances give up only the API's addresses. Returns the files that it has changed.
     pub(super) async fn give_up_addresses(&self) -> Result<Vec<String>, ModuleError> {
-        let addresses = self.lines("reading the virtual addresses", "virtual_endpoints").await?;
+        let addresses = self.inspect("virtual addresses", |it| it.virtual_endpoints()).await?;
         let without =
             |text: &str| without_instances_of(text, &addresses).unwrap_or(text.to_owned());
         let changed = self.edit(without).await?;
@@ -87,8 +87,8 @@ impl Host<'_> {
 
     /// Replaces interfaces that the host does not have.
     pub(super) async fn use_own_interface(&self) -> Result<(), ModuleError> {
-        let links = self.lines("listing the interfaces", "ls /sys/class/net").await?;
-        let addresses = self.lines("reading the virtual addresses", "virtual_endpoints").await?;
+        let links = self.inspect("links", |it| it.links()).await?;
+        let addresses = self.inspect("virtual addresses", |it| it.virtual_endpoints()).await?;
         let Some(address) = addresses.iter().find_map(|it| it.parse().ok()) else { return Ok(()) };
         self.edit(|text| on_own_interface(text, (&links, &self.layout.interfaces), address))
             .await
@@ -105,10 +105,10 @@ impl Host<'_> {
         if others.is_empty() || self.context.check {
             return Ok(None);
         }
-        for path in self.lines("finding keepalived's configuration", "keepalived_files").await? {
+        for path in self.inspect("keepalived", |it| it.keepalived_files()).await? {
             text += &(read(self.context, &path).await? + "\n");
         }
-        let addresses = self.lines("reading the virtual addresses", "virtual_endpoints").await?;
+        let addresses = self.inspect("virtual addresses", |it| it.virtual_endpoints()).await?;
         let held = async |host: &Context| {
             let own = kube_layout(host, self.args).await?.addresses;
             Ok::<_, ModuleError>(addresses.iter().find(|it| own.contains(it)))
@@ -131,7 +131,7 @@ impl Host<'_> {
             self.context.connection.host(),
             "let VRRP (IP protocol 112) pass between the control planes",
         );
-        if !has_backup && !self.succeeds("filters_input").await? {
+        if !has_backup && !self.inspect("firewall", |it| it.filters_input()).await? {
             return Ok(Some(format!(
                 "both {own} and {other} hold {address}, because they do not hear each other: {remedy}"
             )));

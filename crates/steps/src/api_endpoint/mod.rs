@@ -1,4 +1,5 @@
 //! `api_endpoint`: manages a host's part in the API endpoint, the address that all control planes share.
+#![expect(clippy::redundant_closure_for_method_calls, reason = "a method has only one lifetime")]
 
 mod balancer;
 mod certificate;
@@ -9,12 +10,13 @@ use super::host_script::{given, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::host_script::HostScript;
 use async_trait::async_trait;
-use rrecover_base::quote;
 use rrecover_clients::etcdctl;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_probe::ENDPOINT;
+use rrecover_clients::kube_layout::{inspect, kube_layout, script_of};
+use rrecover_probe::parts::{HOLDER, Inspector};
+use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::endpoint::{is_pod_of, kube_vip_address};
 use rrecover_state::layout::KubeLayout;
+use std::collections::BTreeSet;
 
 pub(super) struct ApiEndpoint;
 
@@ -41,8 +43,7 @@ impl Module for ApiEndpoint {
             "started" => host.start().await,
             "stopped" => {
                 let edited = host.give_up_addresses().await?;
-                let stopped =
-                    host.stop(if edited.is_empty() { "holder|balancer" } else { "balancer" });
+                let stopped = host.stop(edited.is_empty(), true);
                 let edited = edited.iter().map(|path| format!("the API's instance in {path}"));
                 Ok(host.outcome(["stop", "stopped"], &Vec::from_iter(edited.chain(stopped.await?))))
             }
@@ -60,12 +61,12 @@ struct Host<'a> {
 }
 
 impl Host<'_> {
-    /// Returns a script with the functions of `endpoint.sh` and `services.sh`.
+    /// Returns a script with the functions of `services.sh`.
     fn script(&self) -> Result<HostScript, ModuleError> {
         let script =
             script_of(&self.layout).set("directory", &run_directory(self.context, self.args)?);
         let script = script.set("check", if self.context.check { "yes" } else { "no" });
-        Ok(script.then(ENDPOINT).then(include_str!("services.sh")))
+        Ok(script.then(include_str!("services.sh")))
     }
 
     /// Runs shell code after [`Self::script`], and returns the lines that it prints.
@@ -74,9 +75,27 @@ impl Host<'_> {
         Ok(output.stdout_text().lines().map(str::to_owned).collect())
     }
 
-    /// Whether shell code succeeds after [`Self::script`].
-    async fn succeeds(&self, code: &str) -> Result<bool, ModuleError> {
-        Ok(self.script()?.then(code).output(self.context).await?.success())
+    /// Returns the value of `reader` on this host.
+    async fn inspect<T>(
+        &self,
+        topic: &'static str,
+        reader: impl Fn(&Inspector<'_>) -> T,
+    ) -> Result<T, ModuleError> {
+        inspect(self.context, &self.layout, Some(topic), reader).await
+    }
+
+    /// Returns those of these units that the host has, and the endpoint's units that are enabled, or that this run has
+    /// stopped. Any other may be disabled on purpose. keepalived counts only with the endpoint's address.
+    async fn startable(&self, names: &[String]) -> Result<BTreeSet<String>, ModuleError> {
+        let stopped = format!("{}/endpoint/stopped", run_directory(self.context, self.args)?);
+        let list = |host: &Inspector<'_>| {
+            let mut all = BTreeSet::from_iter([names, &host.endpoint_units()].concat());
+            all.extend(host.text(&stopped).split_whitespace().map(str::to_owned));
+            all.retain(|it| !it.is_empty() && host.is_loaded(it));
+            all.retain(|it| it != HOLDER || !host.virtual_endpoints().is_empty());
+            all
+        };
+        self.inspect("endpoint", list).await
     }
 
     /// Starts the task's `units`, the services of the endpoint that are enabled here or on the host `like`, and what
@@ -88,18 +107,14 @@ impl Host<'_> {
         if let Some(like) = given(args, "like")? {
             context = self.context.on(&like).await?;
             let like = Host { context: &context, args, layout: kube_layout(&context, args).await? };
-            let list = "endpoint_units 'active|enabled' | cut -d ' ' -f 2";
-            names.extend(like.lines("finding the services of the endpoint", list).await?);
+            names.extend(like.inspect("endpoint", |it| it.endpoint_units()).await?);
             peer = (!context.check).then_some(like);
         }
         if args.boolean("holder", true)? {
             Box::pin(self.run_kube_vip(peer.as_ref())).await?;
         }
-        let names: Vec<String> = names.iter().map(|it| quote(it)).collect();
-        let list = format!("startable {}", names.join(" "));
-        let units = self.lines("finding the services of the endpoint", &list).await?;
         let (holders, balancers): (Vec<_>, Vec<_>) =
-            units.into_iter().partition(|it| it == "keepalived");
+            self.startable(&names).await?.into_iter().partition(|it| it == HOLDER);
         let has_pod = self.layout.pods.iter().any(|pod| is_pod_of(pod, "keepalived"));
         let holds = args.boolean("holder", true)? && (has_pod || !holders.is_empty());
         let start = async {
@@ -124,7 +139,7 @@ impl Host<'_> {
             Err(why @ (ModuleError::Failed(_) | ModuleError::Command { .. }))
                 if holds && peer.is_some() =>
             {
-                self.stop("holder").await?;
+                self.stop(true, false).await?;
                 Err(ModuleError::Failed(format!(
                     "{why}. keepalived is disabled on this host until you fix that, and run the same command again"
                 )))
@@ -140,29 +155,37 @@ impl Host<'_> {
         self.lines("starting the services of the endpoint", start.text()).await
     }
 
-    /// Stops the pods that hold the virtual address and the services whose role matches `roles`, so that another host
-    /// takes over. Returns their names.
-    async fn stop(&self, roles: &str) -> Result<Vec<String>, ModuleError> {
+    /// Stops kube-vip, and keepalived as the `holder` and the `balancers` if these are set, so that another host takes
+    /// over. A load balancer with other uses keeps running. Returns the names of what stops.
+    async fn stop(&self, holder: bool, balancers: bool) -> Result<Vec<String>, ModuleError> {
         let pods = self.layout.pods.iter();
-        let holders = pods.clone().filter(|pod| {
-            (is_pod_of(pod, "keepalived") && roles.contains("holder")) || is_pod_of(pod, "kube-vip")
-        });
-        let stop = HostScript::default()
-            .set("roles", roles)
-            .set("manifests", &holders.map(|pod| pod.path.as_str()).collect::<Vec<_>>().join("\n"))
-            .set("of_pods", &pods.filter_map(kube_vip_address).collect::<Vec<_>>().join("\n"))
-            .set(
-                "permanent",
-                &self
-                    .layout
-                    .permanent_addresses()
-                    .iter()
-                    .map(|it| it.address())
-                    .collect::<Vec<_>>()
-                    .join("\n"),
+        let holders = pods
+            .clone()
+            .filter(|it| (holder && is_pod_of(it, HOLDER)) || is_pod_of(it, "kube-vip"));
+        let manifests = Vec::from_iter(holders.map(|pod| pod.path.as_str()));
+        let find = |host: &Inspector<'_>| {
+            let mut units = host.endpoint_units();
+            units.retain(
+                |it| if it == HOLDER { holder } else { balancers && !host.has_other_uses(it) },
+            );
+            units.sort_by_key(|it| it != HOLDER);
+            let of_pods =
+                pods.clone().filter_map(kube_vip_address).flat_map(|it| host.addresses_of(&it));
+            (
+                units,
+                Vec::from_iter(of_pods.map(|it| it.to_string()).chain(host.virtual_endpoints())),
             )
-            .then("stop_units");
-        self.lines("stopping the services of the endpoint", stop.text()).await
+        };
+        let (units, mut addresses) = self.inspect("endpoint", find).await?;
+        addresses
+            .retain(|it| self.layout.permanent_addresses().iter().all(|own| own.address() != *it));
+        if !self.context.check {
+            let stop = HostScript::default().set("units", &units.join(" "));
+            let stop = stop.set("manifests", &manifests.join("\n"));
+            let stop = stop.then(&format!("stop_units {}", addresses.join(" ")));
+            self.lines("stopping the services of the endpoint", stop.text()).await?;
+        }
+        Ok(manifests.into_iter().map(|it| file_name(it).to_owned()).chain(units).collect())
     }
 
     /// `verb` has the present and the past tense.

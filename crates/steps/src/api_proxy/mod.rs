@@ -14,10 +14,11 @@ use super::peer_copy::read;
 use super::static_pod::container_script;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout};
 use rrecover_clients::{RELABEL, etcdctl};
-use rrecover_probe::ENDPOINT;
+use rrecover_probe::parts::Inspector;
 use rrecover_ssh::Input;
+use rrecover_state::layout::KubeLayout;
 use serde_json::Value;
 use upstreams::{Proxy, Server, with_servers};
 
@@ -36,12 +37,6 @@ any $new || ! any $old || {
 	echo "check their addresses in the inventory, and the firewall, then run the same command again" >&2
 	exit 3
 }"#;
-
-/// Prints `UNIT PATH` of the running load balancer and its list of API servers. A host that is no node may not know
-/// their port, so haproxy counts even without such a list.
-const FIND: &str = r#"runs() { systemctl is-active --quiet "$1" 2>/dev/null; }
-for name in haproxy nginx; do runs "$name" && path=$(upstream_file "$name") && echo "$name $path" && exit; done
-! runs haproxy || upstream_files haproxy >/dev/null || echo 'haproxy '"#;
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::optional("servers"),
@@ -233,14 +228,12 @@ async fn look(
         }
     }
     let addresses: Vec<&str> = servers.iter().map(|it| it.address.as_str()).collect();
-    let script = script_of(&layout).set("api_servers", &addresses.join("\n"));
-    let output = script.then(ENDPOINT).then(FIND).output(context).await?;
-    match output.stdout_text().trim_end_matches('\n').split_once(' ') {
-        Some(("haproxy", "")) => found(Proxy::HaProxy, true, Proxy::HaProxy.config()).await,
-        Some(("haproxy", path)) => found(Proxy::HaProxy, true, path).await,
-        Some(("nginx", path)) => found(Proxy::Nginx, true, path).await,
-        _ => Ok(None),
-    }
+    let running = |host: &Inspector<'_>| host.running_balancer(&addresses);
+    let Some((name, path)) = inspect(context, &layout, Some("balancer"), running).await? else {
+        return Ok(None);
+    };
+    let proxy = if name == "nginx" { Proxy::Nginx } else { Proxy::HaProxy };
+    found(proxy, true, path.as_deref().unwrap_or(proxy.config())).await
 }
 
 /// Returns whether the proxy last read its configuration file before that changed. Neither nginx nor haproxy reloads the
@@ -267,11 +260,14 @@ async fn replace(
     text: &str,
     unit: &str,
 ) -> Result<(), ModuleError> {
+    let files = |host: &Inspector<'_>| (unit == "haproxy").then(|| host.balancer_files(unit));
+    let files =
+        inspect(context, &Box::<KubeLayout>::default(), Some("balancer files"), files).await?;
     let script = HostScript::default()
         .set("SERVICE", unit)
+        .set("files", &files.unwrap_or_default().join("\n"))
         .set("CONFIG", path)
         .set("directory", &run_directory(context, args)?)
-        .then(ENDPOINT)
         .then(include_str!("replace.sh"))
         .then(&if unit.is_empty() { String::new() } else { format!("{RELOAD} || put_back") });
     let input = Input::Bytes(text.as_bytes().to_vec().into());

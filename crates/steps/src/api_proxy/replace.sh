@@ -1,8 +1,8 @@
 # shellcheck shell=sh
-# Overwrites the file CONFIG with standard input, unless the load balancer SERVICE rejects that. Requires endpoint.sh.
-: inputs "${CONFIG-} ${SERVICE-} ${directory-}"
+# Overwrites the file CONFIG with standard input, unless the load balancer SERVICE rejects that.
+# `files` has a line for each file that HAProxy reads.
+: inputs "${CONFIG-} ${SERVICE-} ${directory-} ${files-}"
 
-files=$(balancer_files "$SERVICE")
 set -eu
 umask 077
 new=$directory/api-proxy/new old=$directory/api-proxy/${CONFIG##*/}

@@ -77,39 +77,3 @@ async fn one_that_was_down_keeps_the_new_ones() {
     let error = changed(directory.path(), false).await;
     assert!(!error.contains("put back"), "{error}");
 }
-
-/// Runs shell code with the functions of `endpoint.sh` in an empty directory, and returns its output.
-fn shell(code: &str) -> String {
-    let (directory, mut shell) = (tempfile::tempdir().unwrap(), std::process::Command::new("sh"));
-    let script = format!("{}{code}", rrecover_probe::ENDPOINT);
-    let output = shell.args(["-c", &script]).current_dir(&directory).output().unwrap();
-    String::from_utf8(output.stdout).unwrap()
-}
-
-#[test]
-fn the_files_of_nginx_are_found_through_their_includes() {
-    let code = "mkdir stream && : >old.conf && : >stream/api.conf
-        printf '# include old.conf;\nstream { include \"stream/*.conf\"; }\n' >nginx.conf
-        with_includes . 4 ./nginx.conf";
-    assert_eq!(shell(code), "./nginx.conf\n./stream/api.conf\n");
-}
-
-#[test]
-fn the_backends_of_another_cluster_or_port_are_left_alone() {
-    let site = "api_port=6443; balancer_files() { ls; }
-        echo 'server a 110.0.0.1:6443 # was 10.0.0.1:6443' >other.cfg
-        printf 'server a 10.0.0.1:6443 check\nserver ingress 10.0.0.1:80\n' >own.cfg";
-    for (code, expected) in [
-        ("api_servers='10.0.0.9:6443\n10.0.0.1:6443'; upstream_file haproxy", "own.cfg\n"),
-        ("api_servers=10.0.0.9:6443; upstream_file haproxy || echo none", "none\n"),
-        ("upstream_file haproxy || echo none", "none\n"),
-        ("rm other.cfg; upstream_file haproxy", "own.cfg\n"),
-        ("upstreams own.cfg 6443", "|a 10.0.0.1:6443\n"),
-        (
-            "cat own.cfg other.cfg >both; upstreams both 6443",
-            "|a 10.0.0.1:6443\n|\n|a 110.0.0.1:6443\n",
-        ),
-    ] {
-        assert_eq!(shell(&format!("{site}\n{code}")), expected, "{code}");
-    }
-}

@@ -16,7 +16,7 @@ mod tests;
 pub(super) use adapt::OF_ONE_NODE;
 
 use super::background::{self, BACKGROUND};
-use super::host_script::{HostScript, given};
+use super::host_script::given;
 use super::peer_copy::{FILES_AT_ONCE, Seen, carry, directories, look, read, write};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use adapt::{Identity, adapted};
@@ -25,9 +25,9 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use packages::Packages;
 use rrecover_base::quote;
 use rrecover_clients::etcdctl;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout};
 use rrecover_clients::kubectl::node_name;
-use rrecover_ssh::Input;
+use rrecover_probe::parts::Inspector;
 use rrecover_state::kube::translation::Translation;
 use rrecover_state::layout::KubeLayout;
 use sha2::{Digest as _, Sha256};
@@ -91,24 +91,23 @@ async fn install(context: &Context, args: &Args) -> Result<Outcome, ModuleError>
     let from = args.required_text("from")?;
     let peer = context.on(&from).await?;
     let layout = kube_layout(&peer, args).await?;
-    let paths = script_of(&layout);
-    let survey = Survey::of(&peer, &paths, args).await?;
+    let survey = Survey::of(&peer, &layout, args).await?;
     // An etcd-only host is not a node, so its name need not be a valid node name.
     let name = match args.required_text("node")? {
         host if args.boolean("docker", false)? => host,
         node => node_name("node", &node)?,
     };
     let ours = Identity { addresses: args.words("address")?, name };
-    let mut here = Looked::of(context, &paths, survey.text.clone()).await?;
+    let mut here = Looked::of(context, &layout, &survey, |_| true).await?;
     here.possible(context, &from)?;
     let packages = Packages::install(context, args, (&survey, &here), &from).await?;
     if args.boolean("trial", false)? {
         return Ok(Outcome::ok(format!("can run the software of `{from}`")));
     }
     if !packages.installed.is_empty() {
-        here = Looked::of(context, &paths, survey.text.clone()).await?;
+        here = Looked::of(context, &layout, &survey, |_| true).await?;
     }
-    let there = Looked::of(&peer, &paths, survey.marking_missing(&here)).await?;
+    let there = Looked::of(&peer, &layout, &survey, |path| here.files.contains_key(path)).await?;
     let install = Install { context, args, peer: &peer, from: &from, ours, survey: &survey };
     let translation = install.translation(&layout).await?;
     let changes = install.changes(&here, &there, &translation).await?;
@@ -123,7 +122,7 @@ async fn install(context: &Context, args: &Args) -> Result<Outcome, ModuleError>
             }
         }
         install.bring(&changes).await?;
-        install.libraries(&here).await?;
+        install.libraries(&here, &layout).await?;
     }
     let files: Vec<&str> = changes.iter().map(Change::path).collect();
     let would = if context.check { "would copy" } else { "copied" };
@@ -144,9 +143,9 @@ async fn install(context: &Context, args: &Args) -> Result<Outcome, ModuleError>
         .with("sockets", survey.values("socket"))
         .with("balancers", survey.values("balancer"))
         .with("timers", survey.values("timer"))
-        .with("left_out", here.left_out)
-        .with("kernel_modules", here.kernel_modules)
-        .with("sysctls", here.sysctls))
+        .with("left_out", here.unmatched.values("other"))
+        .with("kernel_modules", here.unmatched.values("module"))
+        .with("sysctls", serde_json::json!(here.sysctls)))
 }
 
 /// A file to write on the joining host.
@@ -241,13 +240,8 @@ impl Install<'_> {
                 look(self.peer, path).await?.map(|seen| Change::Copy(path.to_owned(), seen)),
             );
         }
-        for link in self.survey.values("link") {
-            if let Some((path, target)) = link.split_once('\t')
-                && here.links.iter().any(|missing| missing == path)
-            {
-                changes.push(Change::Link(path.to_owned(), target.to_owned()));
-            }
-        }
+        let links = here.unmatched.rows("link");
+        changes.extend(links.map(|[path, target]| Change::Link(path.into(), target.into())));
         Ok(changes)
     }
 
@@ -285,17 +279,18 @@ impl Install<'_> {
     }
 
     /// Fails if a copied binary needs a shared library that this host lacks.
-    async fn libraries(&self, before: &Looked) -> Result<(), ModuleError> {
-        let programs = self.survey.values("program").join("\n") + "\n";
-        let script =
-            HostScript::default().then(if before.libraries.is_empty() { "" } else { REFRESH });
-        let script = script.then(include_str!("libraries.sh"));
-        let input = Input::Bytes(programs.into_bytes().into());
-        let output = script.run_with(self.context, "searching for libraries", "ldd", input).await?;
-        let text = output.stdout_text();
-        let missing = text.lines().filter_map(|line| line.split_once('\t'));
-        let missing: Vec<String> =
-            missing.map(|(program, library)| format!("{program} needs {library}")).collect();
+    async fn libraries(&self, before: &Looked, layout: &KubeLayout) -> Result<(), ModuleError> {
+        if !before.libraries.is_empty() {
+            self.context.must("updating the cache of libraries", REFRESH).await?;
+        }
+        let search = |host: &Inspector<'_>| {
+            let of = |binary| {
+                let libraries = host.missing_libraries(binary).into_iter();
+                libraries.map(move |library| format!("{binary} needs {library}"))
+            };
+            Vec::from_iter(self.survey.paths(&["program"]).into_iter().flat_map(of))
+        };
+        let missing = inspect(self.context, layout, None, search).await?;
         if missing.is_empty() {
             return Ok(());
         }

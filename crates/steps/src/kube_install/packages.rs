@@ -3,9 +3,11 @@
 use super::survey::{Looked, Survey};
 use crate::host_script::{HostScript, run_directory};
 use crate::{Args, Context, ModuleError};
-use rrecover_probe::NODE_ORIGINS;
+use rrecover_clients::kube_layout::inspect;
+use rrecover_probe::parts::Inspector;
 use rrecover_probe::scrubber::redact_quote;
 use rrecover_shell::PREAMBLE;
+use rrecover_state::layout::KubeLayout;
 use std::collections::BTreeSet;
 
 /// What became of the reference node's packages on the host.
@@ -114,7 +116,6 @@ impl<'a> Wanted<'a> {
             .set("packages", &Vec::from_iter(lines).join("\n"))
             .set("check", if self.context.check { "yes" } else { "no" })
             .then(PREAMBLE)
-            .then(NODE_ORIGINS)
             .then(include_str!("packages.sh"))
     }
 
@@ -133,9 +134,15 @@ impl<'a> Wanted<'a> {
         args: &Args,
         offered: &BTreeSet<&str>,
     ) -> Result<Vec<String>, ModuleError> {
-        let held = Vec::from_iter(self.names(|row| row[2] == "held"));
+        let mut held = Vec::from_iter(self.names(|row| row[2] == "held"));
         if self.context.check || (offered.is_empty() && held.is_empty()) {
             return Ok(Vec::new());
+        }
+        if self.manager == "dnf" {
+            let free = |host: &Inspector<'_>| {
+                Vec::from_iter(held.iter().copied().filter(|it| !host.dnf_holds(it)))
+            };
+            held = inspect(self.context, &Box::<KubeLayout>::default(), None, free).await?;
         }
         let log = format!("{}/packages.log", run_directory(self.context, args)?);
         let script = self

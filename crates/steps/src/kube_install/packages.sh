@@ -1,9 +1,8 @@
 # shellcheck shell=sh
 # Installs packages from this host's own sources. Call `offered`, then `install_packages` with those that it printed.
-# Requires node_origins.sh.
 #   manager   apt or dnf, as on the peer
 #   packages  lines of `NAME VERSION`
-#   held      the names of the packages that the peer holds
+#   held      the names of the packages that the peer holds, and dnf does not hold yet
 #   check     yes: ask only the package lists that the host has
 #   log       the file for the package manager's output
 : inputs "${check-} ${held-} ${log-} ${manager-} ${packages-}"
@@ -41,7 +40,7 @@ else
 	resolves() { for one; do dnf_run 60 --cacheonly repoquery "$one" | grep -q . || return; done; }
 	download() { dnf_run 600 install --downloadonly "$@"; }
 	unpack() { dnf_run 900 install "$@"; }
-	hold() { dnf_holds "$1" || dnf_run 60 versionlock add "$1"; }
+	hold() { dnf_run 60 versionlock add "$1"; }
 fi
 
 # Prints the packages on standard input that are not installed in their version, as the package manager names them.

@@ -4,14 +4,13 @@
 use super::REFRESH;
 use super::packages::Packages;
 use super::survey::{Looked, Survey};
-use crate::host_script::HostScript;
 use crate::peer_copy::{Seen, place};
 use crate::{Args, Context, ModuleError, Outcome};
 use rrecover_base::quote;
 use rrecover_clients::file_error;
-use rrecover_probe::SAVED_PARTS;
-use rrecover_shell::PREAMBLE;
+use rrecover_probe::parts::{Parts, SAVED_PARTS};
 use rrecover_ssh::{Input, files};
+use rrecover_state::layout::KubeLayout;
 use std::io::{self, Read as _};
 use std::path::{Component, Path, PathBuf};
 
@@ -26,9 +25,9 @@ pub(super) async fn install(
             .map_err(|error| ModuleError::Failed(format!("cannot read `{archive}`: {error}")))
     };
     let list = read("list")?.map(|(bytes, _)| String::from_utf8_lossy(&bytes).into_owned());
-    let survey = Survey { text: list.unwrap_or_default() };
-    let start = HostScript::default().then(PREAMBLE);
-    let look = || Looked::of(context, &start, survey.marking_missing(&Looked::default()));
+    let survey = Survey(Parts { text: list.unwrap_or_default() });
+    let layout = Box::<KubeLayout>::default();
+    let look = || Looked::of(context, &layout, &survey, |_| false);
     let mut here = look().await?;
     let packages = Packages::install(context, args, (&survey, &here), "the backup").await?;
     if args.boolean("trial", false)? {

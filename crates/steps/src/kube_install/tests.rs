@@ -1,7 +1,7 @@
 //! Runs the step's scripts on this machine. dnf and a read-only /usr are stand-ins.
 
 use crate::testing::task;
-use rrecover_probe::{NODE_ORIGINS, SAVED_PARTS};
+use rrecover_probe::parts::SAVED_PARTS;
 use rrecover_testing::etcd::context;
 use serde_json::json;
 use std::path::Path;
@@ -32,24 +32,6 @@ fn archive(directory: &Path, list: &str, more: &str) -> std::path::PathBuf {
     directory.join("programs.tar")
 }
 
-#[test]
-fn a_binary_is_listed_with_its_package_libraries_and_glibc() {
-    let directory = tempfile::tempdir().unwrap();
-    let listed = shell(
-        directory.path(),
-        &format!("{NODE_ORIGINS}printf 'program\\t/usr/bin/ls\\n' | with_origins"),
-    );
-    let has = |start: &str, end: &str| {
-        listed.lines().any(|it| it.starts_with(start) && it.ends_with(end))
-    };
-    assert!(has("package\tcoreutils\t", "\tfree\t/usr/bin/ls"), "{listed}");
-    assert!(
-        has("library\t/", "libselinux.so.1\t/usr/bin/ls") && !listed.contains("libc.so"),
-        "{listed}"
-    );
-    assert!(has("glibc\t2.", "\t/usr/bin/ls"), "{listed}");
-}
-
 #[tokio::test]
 async fn a_binary_that_needs_a_newer_glibc_is_refused_before_any_change() {
     let directory = tempfile::tempdir().unwrap();
@@ -72,14 +54,6 @@ async fn a_binary_that_needs_a_newer_glibc_is_refused_before_any_change() {
     assert!(!directory.path().join("new").exists());
     install(&optional, false).await.unwrap();
     assert!(directory.path().join("new").exists());
-}
-
-/// A function stands in for `ldd` on a host with an older glibc.
-#[test]
-fn a_missing_symbol_version_counts_like_a_missing_library() {
-    let ldd = "ldd() { echo \"$1: /lib64/libc.so.6: version \\`GLIBC_2.34' not found (required by $1)\" >&2; }";
-    let script = format!("{ldd}\necho /bin/a | (\n{})", include_str!("libraries.sh"));
-    assert_eq!(shell(&std::env::temp_dir(), &script), "/bin/a\tGLIBC_2.34\n");
 }
 
 #[tokio::test]
@@ -159,10 +133,7 @@ fn dnf_installs_and_holds_the_packages_that_its_repositories_have() {
     let run = |packages: &str, code: &str| {
         shell(
             directory.path(),
-            &format!(
-                "{DNF}packages='{packages}'\n{NODE_ORIGINS}{}{code}",
-                include_str!("packages.sh")
-            ),
+            &format!("{DNF}packages='{packages}'\n{}{code}", include_str!("packages.sh")),
         )
     };
     let both = "containerd 0:1.7.1-1\nkubelet 0:1.30.3-1";
@@ -171,38 +142,21 @@ fn dnf_installs_and_holds_the_packages_that_its_repositories_have() {
     assert_eq!(run(both, "offered"), "installed kubelet\n");
 }
 
-/// Functions stand in for rpm and for dnf's files.
-#[test]
-fn a_package_that_dnf_locks_or_excludes_is_held() {
-    let script = format!(
-        r"{NODE_ORIGINS}rpm() {{ [ $1 != -qf ] || printf '%s\t1\n' $4; }}
-        dnf_configuration() {{ printf '%s\n' 'runc-1:1.1-1.*' 'exclude=kubelet, cri-*' '#exclude=kubeadm'; }}
-        printf '%s\n' runc kubelet cri-tools kubeadm | rpm_packages | cut -f 4"
-    );
-    assert_eq!(shell(&std::env::temp_dir(), &script), "held\nheld\nheld\nfree\n");
-}
-
 #[test]
 fn a_host_with_a_read_only_usr_keeps_its_own_files() {
     let directory = tempfile::tempdir().unwrap();
-    let look =
-        format!("sha256() {{ :; }}\nconfigured_sysctls() {{ :; }}\n{}", include_str!("look.sh"));
     let restore = format!(
         "work=$PWD/work check=no directory=$PWD/state/run only='' except=''\nrelabel() {{ :; }}\nsync_disks() {{ :; }}\n\
          architecture() {{ :; }}\nneed_own_architecture() {{ :; }}\n{}",
         include_str!("../restore_files/restore.sh")
     );
-    std::fs::write(directory.path().join("look"), look).unwrap();
     std::fs::write(directory.path().join("restore"), restore).unwrap();
     let said = shell(
         directory.path(),
-        r#"mkdir -p work/tree/usr/bin && echo other >work/tree/usr/bin/env &&
-        unshare -m sh -ec 'mount -o bind,ro /usr /usr; [ ! -w /usr/bin ]; printf "program\t/usr/bin/env\n" | sh look; sh restore'"#,
+        r"mkdir -p work/tree/usr/bin && echo other >work/tree/usr/bin/env &&
+        unshare -m sh -ec 'mount -o bind,ro /usr /usr; [ ! -w /usr/bin ]; sh restore'",
     );
-    assert!(
-        said.contains("read-only\t/usr/bin/env\n") && said.ends_with("kept /usr/bin/env\n"),
-        "{said}"
-    );
+    assert!(said.ends_with("kept /usr/bin/env\n"), "{said}");
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Verifies from the kubelet's certificate that the host is the node that should be reset.
 
 use crate::ModuleError;
+use rrecover_probe::parts::Inspector;
 use rrecover_state::distribution::kubespray::defaults::KUBELET_DIR;
+use rrecover_state::layout::KubeLayout;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
@@ -10,9 +12,9 @@ use x509_cert::der::{Decode as _, Tag, Tagged as _};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 
-/// The parsed output of `identity.sh`.
+/// The facts that identify a host's kubelet.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "each is a line of the script's answer")]
+#[expect(clippy::struct_excessive_bools, reason = "each is a separate fact")]
 pub(super) struct Identity {
     root: bool,
     /// Whether the host has a `kubelet.conf`.
@@ -36,18 +38,23 @@ pub(super) struct Claim<'a> {
 }
 
 impl Identity {
-    pub(super) fn read(text: &str) -> Self {
-        let says = |word: &str| text.lines().any(|line| line.strip_prefix("is ") == Some(word));
-        let certificates = CertificateDer::pem_slice_iter(text.as_bytes());
+    pub(super) fn of(host: &Inspector<'_>, layout: &KubeLayout) -> Self {
+        let has = |option, name| host.is(option, &format!("{}/{name}", layout.config_dir));
+        let current =
+            host.public_text(&format!("{}/kubelet-client-current.pem", layout.kubelet_cert_dir));
+        // A joining kubelet writes kubelet.conf before it has a certificate. Ignore it then: the host never was a node.
+        let is_joining = has("-f", "bootstrap-kubelet.conf") && current.is_none();
+        let conf = host.is("-f", &layout.kubelet_kubeconfig) && !is_joining;
+        let named = host.kubelet_certificates("client-certificate").into_iter().filter(|_| conf);
+        let known =
+            ["kubelet.conf", "bootstrap-kubelet.conf", "admin.conf", "manifests", "pki", "ssl"];
         Self {
-            root: says("root"),
-            conf: says("conf"),
-            etcd: says("etcd"),
-            files: says("files"),
-            kubernetes: says("kubernetes"),
-            names: certificates
-                .map(|der| common_name(&der.map_err(|error| error.to_string())?))
-                .collect(),
+            root: host.lines("id", ["-u"]) == ["0"],
+            conf,
+            etcd: !host.passing("-f", &format!("{}/etcd.*", layout.manifest_dir)).is_empty(),
+            files: !host.lines("ls -A --", [&*layout.config_dir]).is_empty(),
+            kubernetes: known.map(|name| has("-e", name)).contains(&true),
+            names: named.chain(current).filter_map(|pem| first_name(&pem)).collect(),
         }
     }
 
@@ -111,6 +118,12 @@ impl Identity {
     }
 }
 
+/// Returns the common name of the first certificate in `pem`; `None` if it has no certificate.
+fn first_name(pem: &str) -> Option<Result<String, String>> {
+    let der = CertificateDer::pem_slice_iter(pem.as_bytes()).next()?;
+    Some(der.map_err(|error| error.to_string()).and_then(|der| common_name(&der)))
+}
+
 fn common_name(der: &[u8]) -> Result<String, String> {
     let certificate = Certificate::from_der(der).map_err(|error| error.to_string())?;
     let subject = certificate.tbs_certificate().subject();
@@ -134,6 +147,24 @@ mod tests {
 
     /// Of a node of the lab, `O = system:nodes, CN = system:node:node3`.
     const NODE3: &str = include_str!("node3.pem");
+
+    impl Identity {
+        /// Returns the identity with the certificates in `text`, and the facts that it has as lines such as `is root`.
+        fn read(text: &str) -> Self {
+            let says = |word: &str| text.lines().any(|line| line.strip_prefix("is ") == Some(word));
+            Self {
+                root: says("root"),
+                conf: says("conf"),
+                etcd: says("etcd"),
+                files: says("files"),
+                kubernetes: says("kubernetes"),
+                names: text
+                    .split_inclusive("END CERTIFICATE-----")
+                    .filter_map(first_name)
+                    .collect(),
+            }
+        }
+    }
 
     fn claim(node: &str) -> Claim<'_> {
         Claim { host: "h", node, config_dir: "/etc/kubernetes", stacked_etcd_removed: false }

@@ -19,14 +19,14 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
 use async_trait::async_trait;
 use identity::{Claim, Identity};
 use rrecover_clients::etcdctl;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
 use rrecover_ssh::Input;
+use rrecover_state::layout::KubeLayout;
 use std::time::Duration;
 
 pub(super) struct KubeReset;
 
-const IDENTITY: &str = include_str!("identity.sh");
 const RESET: &str = include_str!("reset.sh");
 
 /// The steps in order: stop the kubelet before its containers, and the containers before unmounting; unmount before
@@ -86,7 +86,7 @@ struct Item {
 
 struct Host<'a> {
     context: &'a Context,
-    config_dir: String,
+    layout: Box<KubeLayout>,
     /// The directory to which the node's certificates and configuration are moved, instead of being deleted.
     kept: String,
     script: HostScript,
@@ -113,18 +113,18 @@ impl<'a> Host<'a> {
             .set("limit", &(limit / 3).max(1).to_string())
             .set("flush", if flush { "yes" } else { "no" });
         let limit = Duration::from_secs(limit);
-        Ok(Self { context, config_dir: layout.config_dir.value, kept, script, limit })
+        Ok(Self { context, layout, kept, script, limit })
     }
 
     /// Refuses unless the host is the node named in the task.
     async fn prove(&self, args: &Args) -> Result<(), ModuleError> {
         let node = node_name("node", &args.required_text("node")?)?;
-        let script = self.script.clone().then(IDENTITY);
-        let output = script.run(self.context, "checking the kubelet's identity", "sed").await?;
-        Identity::read(&output.stdout_text()).prove(Claim {
+        let identity =
+            inspect(self.context, &self.layout, None, |it| Identity::of(it, &self.layout));
+        identity.await?.prove(Claim {
             host: self.context.connection.host(),
             node: &node,
-            config_dir: &self.config_dir,
+            config_dir: &self.layout.config_dir,
             stacked_etcd_removed: args.boolean("stacked_etcd_removed", false)?,
         })
     }

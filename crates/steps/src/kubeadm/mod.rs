@@ -12,8 +12,6 @@ mod shared;
 pub(super) mod stored;
 mod token;
 
-pub(super) use shared::SHARED_FILES;
-
 use super::args::{whole_number, wrong};
 use super::etcd_member::complaint_of_pod;
 use super::host_script::run_directory;

@@ -5,10 +5,9 @@ use super::external_ca::is_signed_elsewhere;
 use crate::peer_copy::{FILES_AT_ONCE, carry, directories, look, look_at_all, read, write};
 use crate::{Args, Context, ModuleError, Outcome};
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout};
+use rrecover_probe::parts::Inspector;
 use rrecover_state::kube::translation::Translation;
-
-pub(crate) const SHARED_FILES: &str = include_str!("shared.sh");
 
 pub(super) struct Shared {
     pub(super) cert_dir: String,
@@ -35,30 +34,23 @@ impl Shared {
         args: &Args,
         control_plane: bool,
     ) -> Result<Self, ModuleError> {
-        let plane = if control_plane { "yes" } else { "no" };
-        let external = if is_signed_elsewhere(args)? { "yes" } else { "" };
-        let layout = kube_layout(api, args).await?;
-        let script = script_of(&layout)
-            .set("external", external)
-            .set("control_plane", plane)
-            .then(SHARED_FILES);
-        let output = script.run(api, "listing the shared control plane files", "sed").await?;
-        let text = output.stdout_text();
-        let paths = text
-            .lines()
-            .filter(|line| line.starts_with('/'))
-            .map(str::to_owned)
-            .chain(layout.patches.clone())
-            .collect();
+        let (external, layout) = (is_signed_elsewhere(args)?, kube_layout(api, args).await?);
+        let list = |host: &Inspector<'_>| {
+            let lists =
+                control_plane.then(|| (host.shared_files(external), host.files_of_other_pods()));
+            host.can_share_files().then(|| lists.unwrap_or_default())
+        };
+        let Some((paths, of_pods)) = inspect(api, &layout, Some("shared files"), list).await?
+        else {
+            let (host, certificates) = (api.connection.host(), &layout.kube_cert_dir);
+            let why = format!("`{host}` has no API server manifest, or no {certificates}/ca.crt");
+            return Err(ModuleError::Failed(why));
+        };
         Ok(Self {
             cert_dir: layout.kube_cert_dir.value,
             patches: (!layout.patches.is_empty()).then_some(layout.patch_dir.value),
-            paths,
-            of_pods: text
-                .lines()
-                .filter_map(|line| line.strip_prefix("pod "))
-                .map(str::to_owned)
-                .collect(),
+            paths: paths.into_iter().chain(layout.patches).collect(),
+            of_pods: Vec::from_iter(of_pods),
         })
     }
 

@@ -1,16 +1,18 @@
 //! `node_compare`: shows how a new node differs from its peer. It changes nothing, and finds what no step has carried over.
+#![expect(clippy::redundant_closure_for_method_calls, reason = "a method has only one lifetime")]
 
 use super::kube_install::OF_ONE_NODE;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
+use rrecover_clients::kube_layout::{inspect, kube_layout};
+use rrecover_probe::parts::Parts;
 use rrecover_probe::scrubber::redact_flag;
 use std::collections::BTreeSet;
 
 pub(super) struct NodeCompare;
 
-/// The keywords of `describe.sh`, each with its words in a message.
+/// The keywords of a description, each with its words in a message.
 const KINDS: [(&str, &str); 7] = [
     ("unit", "enabled units"),
     ("port", "listening ports"),
@@ -43,26 +45,17 @@ impl Module for NodeCompare {
     }
 }
 
-/// Returns a line `KEYWORD VALUE` for each property of a node.
-async fn describe(context: &Context, args: &Args) -> Result<String, ModuleError> {
-    let layout = kube_layout(context, args).await?;
-    let script = script_of(&layout).then(include_str!("describe.sh"));
-    let text = script.run(context, "describing the node", "systemctl").await?.stdout_text();
-    Ok(layout.distinct_pods().fold(text, |text, pod| format!("{text}pod {}\n", pod.name)))
+async fn describe(context: &Context, args: &Args) -> Result<Parts, ModuleError> {
+    inspect(context, &*kube_layout(context, args).await?, None, |host| host.describe()).await
 }
 
 /// Describes each kind of property in which two results of [`describe`] differ.
-fn differences((peer, theirs): (&str, &str), ours: &str) -> Vec<String> {
+fn differences((peer, theirs): (&str, &Parts), ours: &Parts) -> Vec<String> {
     let mut found = Vec::new();
     for (keyword, words) in KINDS {
-        let [theirs, ours] = [theirs, ours].map(|text| -> BTreeSet<String> {
-            let values =
-                text.lines().filter_map(|line| line.strip_prefix(keyword)?.strip_prefix(' '));
-            values
-                .filter_map(
-                    |value| if keyword == "flag" { flag(value) } else { Some(value.to_owned()) },
-                )
-                .collect()
+        let [theirs, ours] = [theirs, ours].map(|parts| -> BTreeSet<String> {
+            let shown = |value: String| if keyword == "flag" { flag(&value) } else { Some(value) };
+            parts.values(keyword).into_iter().filter_map(shown).collect()
         });
         let only = |own: &BTreeSet<String>, other, place: &str| {
             let values: Vec<&str> = own.difference(other).map(String::as_str).collect();
@@ -77,7 +70,8 @@ fn differences((peer, theirs): (&str, &str), ours: &str) -> Vec<String> {
 
 /// Formats `NAME=VALUE` as a flag without secrets; `None` if it differs on purpose. Of a provider ID, only its presence counts.
 fn flag(text: &str) -> Option<String> {
-    let (name, value) = text.split_once('=').unwrap_or((text, "true"));
+    let (name, value) = text.split_once('=')?;
+    let value = if value.is_empty() { "true" } else { value };
     match name {
         "provider-id" => Some(format!("--{name}")),
         _ if OWN_FLAGS.contains(&name) || OF_ONE_NODE.contains(&name) => None,
@@ -89,23 +83,43 @@ fn flag(text: &str) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use rrecover_ssh::LocalConnection;
+    use rrecover_state::kube::paths::KubePaths;
+    use rrecover_state::layout::KubeLayout;
 
-    /// Describes a host on which functions stand in for systemd, firewalld, SELinux and rpm.
-    fn described(open: &str, mode: &str, has_policy: bool) -> String {
-        let script = format!(
-            "timeout() {{ shift; case $* in *--state) echo running ;; *--list-ports) echo {open} ;; esac; }}
-            systemctl() {{ :; }}; getenforce() {{ echo {mode}; }}; rpm() {{ {has_policy}; }}\n{}",
-            include_str!("describe.sh").replace("firewall-cmd --get", "echo --get")
+    /// Describes a host on which scripts stand in for systemd, firewalld, SELinux and rpm.
+    async fn described(open: &str, mode: &str, has_policy: bool, flags: &[&str]) -> Parts {
+        let directory = tempfile::tempdir().unwrap();
+        let firewall = format!(
+            "case $* in --state) echo running ;; --get*) echo public ;; *--list-ports) echo {open} ;; esac"
         );
-        let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
-        String::from_utf8(output.stdout).unwrap()
+        for (name, code) in [
+            ("firewall-cmd", firewall),
+            ("getenforce", format!("echo {mode}")),
+            ("rpm", has_policy.to_string()),
+            ("systemctl", String::new()),
+            ("ss", String::new()),
+        ] {
+            rrecover_testing::write_script(
+                directory.path().join(name),
+                &format!("#!/bin/sh\n{code}\n"),
+            );
+        }
+        let layout =
+            KubeLayout::declared(&KubePaths::default(), directory.path().to_str().unwrap());
+        let host = LocalConnection::new("here");
+        let parts =
+            rrecover_probe::parts::inspect((&host, None), &layout, None, |it| it.describe());
+        let mut parts = parts.await.unwrap();
+        parts.add("flag", flags);
+        parts
     }
 
-    #[test]
-    fn a_closed_firewall_another_selinux_mode_and_a_missing_policy_are_shown() {
-        let peer = described("22/tcp 10250/tcp 8472/udp", "Permissive", true)
-            + "flag node-ip=1\nflag a=/var/run/a\nflag token=hunter2hunter2\n";
-        let own = described("22/tcp", "Enforcing", false) + "flag node-ip=2\nflag a=/run/a\n";
+    #[tokio::test]
+    async fn a_closed_firewall_another_selinux_mode_and_a_missing_policy_are_shown() {
+        let flags = ["node-ip=1", "a=/var/run/a", "token=hunter2hunter2"];
+        let peer = described("22/tcp 10250/tcp 8472/udp", "Permissive", true, &flags).await;
+        let own = described("22/tcp", "Enforcing", false, &["node-ip=2", "a=/run/a"]).await;
         assert_eq!(differences(("cp1", &own), &own), [] as [&str; 0]);
         assert_eq!(
             differences(("cp1", &peer), &own),

@@ -1,11 +1,11 @@
 //! `stale_pods`: restarts the static pods that mount a kubeconfig which was written after they had started.
+#![expect(clippy::redundant_closure_for_method_calls, reason = "a method has only one lifetime")]
 
 use super::{Pod, WAIT};
 use crate::args::whole_number;
 use crate::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_probe::kubeconfig_readers;
+use rrecover_clients::kube_layout::{inspect, kube_layout};
 
 pub(crate) struct StalePods;
 
@@ -22,15 +22,8 @@ impl Module for StalePods {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let layout = kube_layout(context, args).await?;
-        let script = script_of(&layout).then(&kubeconfig_readers::script(&layout));
-        let script = script.then("kubeconfig_readers; date +%s");
-        let text = script.run(context, "finding static pods", "grep").await?.stdout_text();
-        let lines: Vec<&str> = text.lines().filter_map(|line| line.strip_prefix('|')).collect();
-        let now = text.lines().last().and_then(|line| line.parse().ok());
-        let now =
-            now.ok_or_else(|| ModuleError::Failed("the host did not tell its time".to_owned()))?;
         let mut names = Vec::new();
-        for stale in kubeconfig_readers::stale(&lines, now) {
+        for stale in inspect(context, &layout, None, |host| host.stale_pods()).await? {
             let pod = Pod {
                 name: stale.name,
                 process: stale.process,

@@ -189,38 +189,19 @@ impl KubeLayout {
 
     /// Returns the variables for scripts: the fields, and these lists with an item on each line:
     ///
-    /// - `runtime_files` and `pod_images`;
-    /// - `pod_mounts`: the pod, a mount point and its path on the host, separated by tabs, the longest mount point first;
-    /// - `pod_inputs`: the pod, a tab, and a path in its container that a flag or a mount names, except logs.
+    /// - `pod_images`;
+    /// - `pod_mounts`: the pod, a mount point and its path on the host, separated by tabs, the longest mount point first.
     pub fn variables(&self) -> Vec<(String, String)> {
-        let (mut mounts, mut inputs) = (Vec::new(), Vec::new());
+        let mut mounts = Vec::new();
         for spec in self.distinct_pods().filter_map(|pod| pod.spec.as_ref()) {
             // A path that looks like a secret is redacted in `pods`.
             let pod = spec.summary();
-            let points = || pod.mounts.keys().map(|it| it.trim_end_matches('/'));
+            let points = pod.mounts.keys().map(|it| it.trim_end_matches('/'));
             mounts.extend(
-                points().filter_map(|it| Some(format!("{}\t{it}\t{}", pod.name, pod.on_host(it)?))),
-            );
-            let is_log =
-                |path: &str| pod.flags.iter().any(|(flag, it)| it == path && flag.contains("log-"));
-            let paths = pod
-                .flags
-                .values()
-                .map(String::as_str)
-                .chain(pod.inputs().map(|it| it.1))
-                .chain(points());
-            inputs.extend(
-                paths
-                    .filter(|it| it.starts_with('/') && !is_log(it))
-                    .map(|it| format!("{}\t{it}", pod.name)),
+                points.filter_map(|it| Some(format!("{}\t{it}\t{}", pod.name, pod.on_host(it)?))),
             );
         }
-        let lists = [
-            ("runtime_files", self.runtime_files.clone()),
-            ("pod_images", self.pod_images()),
-            ("pod_mounts", mounts),
-            ("pod_inputs", inputs),
-        ];
+        let lists = [("pod_images", self.pod_images()), ("pod_mounts", mounts)];
         let lists = lists.map(|(name, mut items)| {
             items.sort_by(|a, b| b.cmp(a));
             items.dedup();
