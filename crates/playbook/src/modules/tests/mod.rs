@@ -7,6 +7,7 @@ mod network;
 mod reboots;
 mod search;
 mod services;
+mod system;
 mod trees;
 mod uploads;
 
@@ -162,6 +163,27 @@ impl Bench {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(&path, content).unwrap();
         path.to_string_lossy().into_owned()
+    }
+
+    /// Puts a stub of a program first in the tasks' `PATH`. It logs its call, then runs `script`.
+    pub(crate) async fn stub(&mut self, program: &str, script: &str) {
+        let directory = self.directory.path().join("bin").display().to_string();
+        let text = format!("#!/bin/sh\necho \"{program} $*\" >>{directory}/calls\n{script}\n");
+        // A file that this process wrote could still be open in a child, and fail with ETXTBSY.
+        let write = format!(
+            "mkdir -p {directory} && cd {directory} && printf %s {} >{program} && chmod +x {program}",
+            rrecover_base::quote(&text)
+        );
+        self.context.must("writing a stub", write).await.unwrap();
+        self.context.environment = vec![("PATH".to_owned(), format!("{directory}:/usr/bin:/bin"))];
+    }
+
+    /// Returns and forgets the calls of stubs.
+    pub(crate) fn calls(&self) -> Vec<String> {
+        let path = self.directory.path().join("bin/calls");
+        let calls = std::fs::read_to_string(&path).unwrap_or_default();
+        std::fs::write(path, "").unwrap();
+        calls.lines().map(str::to_owned).collect()
     }
 
     pub(crate) async fn run(&self, module: &str, args: Value) -> Result<Outcome, ModuleError> {
