@@ -188,8 +188,10 @@ async fn a_debian_without_python_has_the_facts_that_ansible_gathers_with_it() {
              ip addr add 203.0.113.1/32 dev eth0 label eth0:vip && ip link add br0 type bridge && \
              ip addr add 10.9.0.1/16 broadcast 10.9.255.255 dev br0")
         .await;
+    host.sh("ip link add port0 type veth peer name peer0 && ip link set port0 master br0").await;
     let facts = compare("a Debian in a container", host, &oracle).await;
     assert_gathered(&facts, &["systemd", "default_ipv4", "eth0_vip", "br0", "machine_id"]);
+    assert_eq!(facts["ansible_br0"]["interfaces"], json!(["port0"]));
     assert_eq!(facts["ansible_service_mgr"], "systemd");
     assert_eq!(facts["ansible_local"]["sections"]["general"]["home"], "/srv/app");
     subsets(host, &oracle).await;

@@ -55,6 +55,7 @@ mod shell;
 mod slurp;
 pub mod source;
 mod stat;
+mod survey;
 mod sysctl;
 mod tempfile;
 mod template;

@@ -47,6 +47,16 @@ impl Seen {
         self.records.contains_key(&format!("exists {path}"))
     }
 
+    /// Whether a binary is installed.
+    pub(super) fn has_program(&self, name: &str) -> bool {
+        self.has(&format!("program {name}"))
+    }
+
+    /// The canonical path of a path that exists.
+    pub(super) fn target(&self, path: &str) -> Option<&str> {
+        self.text(&format!("target {path}"))
+    }
+
     /// Whether there was such a record at all.
     pub(super) fn has(&self, name: &str) -> bool {
         self.records.contains_key(name)

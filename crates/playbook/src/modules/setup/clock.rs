@@ -2,11 +2,22 @@
 
 use super::{Facts, object};
 use crate::modules::seen::Seen;
+use crate::modules::survey::Survey;
 use serde_json::json;
 
+/// Requests the time, and the time zone in January and July of this year.
+pub(super) fn request(survey: Survey) -> Survey {
+    const YEAR: i64 = 31_557_600;
+    let january = jiff::Timestamp::now().as_second() / YEAR * YEAR;
+    let zones = [january, january + YEAR / 2].map(|time| format!("date -d @{time} '+%Z %z'"));
+    survey
+        .run_named("date", "date '+%Y %m %A %w %W %d %H %M %S %s %Z %z %N'")
+        .run_named("january", &zones[0])
+        .run_named("july", &zones[1])
+}
+
 pub(super) fn facts(seen: &Seen) -> Facts {
-    let mut lines = seen.lines("date");
-    let now: Vec<&str> = lines.next().unwrap_or_default().split_whitespace().collect();
+    let now: Vec<&str> = seen.text("date").unwrap_or_default().split_whitespace().collect();
     let part = |index: usize| now.get(index).copied().unwrap_or_default();
     let (year, month, day) = (part(0), part(1), part(5));
     let (hour, minute, second) = (part(6), part(7), part(8));
@@ -16,7 +27,6 @@ pub(super) fn facts(seen: &Seen) -> Facts {
     let fraction = fraction.unwrap_or("000000");
     let utc = epoch.parse().ok().and_then(|epoch| jiff::Timestamp::from_second(epoch).ok());
     let utc = utc.map_or_default(|utc| utc.strftime("%Y-%m-%dT%H:%M:%S").to_string());
-    let halves: Vec<(&str, &str)> = lines.filter_map(|line| line.split_once(' ')).collect();
     let date_time = json!({
         "year": year,
         "month": month,
@@ -36,7 +46,7 @@ pub(super) fn facts(seen: &Seen) -> Facts {
         "iso8601_basic": format!("{year}{month}{day}T{hour}{minute}{second}{fraction}"),
         "iso8601_basic_short": format!("{year}{month}{day}T{hour}{minute}{second}"),
         "tz": zone,
-        "tz_dst": summer_name(&halves).unwrap_or(zone),
+        "tz_dst": summer_name(seen).unwrap_or(zone),
         "tz_offset": offset,
     });
     object(json!({ "date_time": date_time }))
@@ -44,8 +54,9 @@ pub(super) fn facts(seen: &Seen) -> Facts {
 
 /// The name of the time zone in summer, of its names in the two halves of the year: the one that
 /// is further east.
-fn summer_name<'a>(halves: &[(&'a str, &str)]) -> Option<&'a str> {
-    let [(january, its), (july, other)] = halves else { return None };
+fn summer_name(seen: &Seen) -> Option<&str> {
+    let zone = |month| seen.text(month)?.split_once(' ');
+    let ((january, its), (july, other)) = (zone("january")?, zone("july")?);
     let minutes = |offset: &str| offset.parse::<i32>().unwrap_or_default();
     Some(if minutes(its) > minutes(other) { january } else { july })
 }

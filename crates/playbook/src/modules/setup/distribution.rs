@@ -4,6 +4,7 @@ use super::{Facts, object};
 use crate::modules::seen::Seen;
 use regex::Regex;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 
 /// Files that may say it, in order; the first whose content is understood counts.
 const FILES: &[(&str, &str)] = &[
@@ -104,6 +105,11 @@ const FAMILIES: &[(&str, &[&str])] = &[
     ("Gentoo", &["Gentoo", "Funtoo"]),
     ("ClearLinux", &["Clear Linux OS", "Clear Linux Mix"]),
 ];
+
+/// The files that the distribution is read from.
+pub(super) fn paths() -> BTreeSet<&'static str> {
+    FILES.iter().map(|(path, _)| *path).chain(["/etc/debian_version"]).collect()
+}
 
 pub(super) fn facts(seen: &Seen) -> Facts {
     let mut facts = guess(seen);

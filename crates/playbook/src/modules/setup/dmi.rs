@@ -2,6 +2,7 @@
 
 use super::Facts;
 use crate::modules::seen::Seen;
+use crate::modules::survey::Survey;
 use serde_json::json;
 
 /// Facts, the kernel's files for them and what `dmidecode` calls them.
@@ -67,7 +68,18 @@ const FORM_FACTORS: &[&str] = &[
     "Stick PC",
 ];
 
-const DIRECTORY: &str = "/sys/devices/virtual/dmi/id";
+pub(super) const DIRECTORY: &str = "/sys/devices/virtual/dmi/id";
+
+/// The kernel's files for these facts and those of virtualization.
+pub(super) fn paths() -> impl Iterator<Item = String> {
+    let files = NAMES.iter().map(|(_, file, _)| *file).chain(["product_family"]);
+    files.map(|file| format!("{DIRECTORY}/{file}"))
+}
+
+/// Requests the same values from `dmidecode`.
+pub(super) fn request_decoded(survey: Survey) -> Survey {
+    NAMES.iter().fold(survey, |survey, (.., word)| survey.run(&format!("dmidecode -s {word}")))
+}
 
 pub(super) fn facts(seen: &Seen) -> Facts {
     let mut facts = Facts::new();

@@ -138,7 +138,8 @@ fn processors(seen: &Seen) -> Facts {
     let machine = seen.text("uname -snrvm").unwrap_or_default().split_whitespace().last();
     let machine = machine.unwrap_or_default();
     let number = counts.number(machine) as u64;
-    let flags = seen.text("flags of a processor").and_then(|line| line.split_once(':'));
+    let flags = seen.lines("/proc/cpuinfo").filter(|line| line.starts_with("flags")).last();
+    let flags = flags.and_then(|line| line.split_once(':'));
     let flags: Option<Vec<&str>> = flags.map(|(_, flags)| flags.split_whitespace().collect());
     let xen = seen.exists("/proc/xen") || seen.text("/sys/hypervisor/type") == Some("xen");
     let paravirtual = xen && flags.as_ref().is_some_and(|flags| !flags.contains(&"vme"));
@@ -208,14 +209,19 @@ fn machine_of_ibm(seen: &Seen) -> Facts {
     }))
 }
 
+/// The command by which `vgs`, `lvs` or `pvs` prints comma-separated fields.
+pub(super) fn lvm_report(program: &str) -> String {
+    format!("{program} --noheadings --nosuffix --units g --separator ,")
+}
+
 /// Logical volumes, which only root can list.
 fn volumes(seen: &Seen) -> Value {
     let said = |program: &str| {
-        let said = seen.said(&format!("{program} --noheadings --nosuffix --units g --separator ,"));
+        let said = seen.said(&lvm_report(program));
         let lines = said?.lines().map(|line| line.trim().split(',').collect::<Vec<_>>());
         Some(lines.collect::<Vec<_>>())
     };
-    if !seen.has("program vgs") || seen.text("id -u") != Some("0") {
+    if !seen.has_program("vgs") || seen.text("id -u") != Some("0") {
         return json!("N/A");
     }
     let (mut groups, mut logical, mut physical) = (Map::new(), Map::new(), Map::new());

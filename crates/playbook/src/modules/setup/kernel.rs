@@ -39,8 +39,8 @@ pub(super) fn fips(seen: &Seen) -> Facts {
 
 /// Whether `/` is another directory than that of the first process.
 pub(super) fn chroot(seen: &Seen) -> Facts {
-    let mut lines = seen.raw("chroot").unwrap_or_default().lines();
-    let named = lines.next().is_some_and(|name| !name.is_empty());
+    let named = seen.text("chroot name").is_some();
+    let mut lines = seen.lines("roots");
     let (own, first) = (lines.next(), lines.next());
     let usual = match seen.text("root file system") {
         Some("btrfs") => "256",

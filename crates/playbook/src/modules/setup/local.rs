@@ -9,21 +9,24 @@ pub(super) fn facts(seen: &Seen) -> Facts {
     for path in seen.names("local ").filter(|path| path.starts_with('/')) {
         let file = path.rsplit('/').next().unwrap_or(path);
         let text = seen.raw(&format!("local {path}")).unwrap_or_default();
-        let value = match seen.raw(&format!("local error {path}")) {
-            None => value(path, text),
-            Some(error) => json!(failure(path, error)),
+        let value = match seen.raw(&format!("local status {path}")) {
+            Some(status) if !status.ends_with("\n0") => json!(failure(path, status)),
+            _ => value(path, text),
         };
         facts.insert(file.replace(".fact", ""), value);
     }
     object(json!({ "local": facts }))
 }
 
-fn failure(path: &str, error: &str) -> String {
-    match error.rsplit_once('\n') {
-        Some((said, code)) if !code.is_empty() => {
+/// `status` is a script's standard error and a line with its exit code, or empty for a broken link.
+fn failure(path: &str, status: &str) -> String {
+    match status.rsplit_once('\n') {
+        Some((said, code)) => {
             format!("Failure executing fact script ({path}), rc: {code}, err: {said}")
         }
-        _ => format!("Could not stat fact ({path}): [Errno 2] No such file or directory: '{path}'"),
+        None => {
+            format!("Could not stat fact ({path}): [Errno 2] No such file or directory: '{path}'")
+        }
     }
 }
 

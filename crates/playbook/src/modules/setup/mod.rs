@@ -1,6 +1,6 @@
 //! Implements `setup` and `gather_facts`, which gather facts without Python on the host.
 //!
-//! One script prints the raw data, which is interpreted here. Names, types and values match ansible-core 2.19;
+//! One survey fetches the raw data, which is interpreted here. Names, types and values match ansible-core 2.19;
 //! `tests/facts_differential.rs` compares them.
 
 mod clock;
@@ -14,6 +14,7 @@ mod mounts;
 mod network;
 mod platform;
 mod programs;
+mod requests;
 mod subsets;
 mod user;
 mod variables;
@@ -22,7 +23,7 @@ mod virtualization;
 pub use variables::fact_variables;
 
 use super::args::whole_number;
-use super::host_script::{HostScript, text_or};
+use super::host_script::text_or;
 use super::seen::Seen;
 use super::{Args, Context, FACTS, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
@@ -59,17 +60,10 @@ impl Module for Setup {
         let collectors = subsets::collectors(&asked)?;
         let filter = Filter::new(&comma_list(args, "filter")?);
         let patience = whole_number(args, "gather_timeout")?.unwrap_or(10).max(1);
-        let names: Vec<&str> = collectors.iter().copied().collect();
-        let script = HostScript::default()
-            .set("collectors", &names.join(" "))
-            .set("patience", &patience.to_string())
-            .set("fact_path", &text_or(args, "fact_path", "/etc/ansible/facts.d")?)
-            .then(include_str!("facts.sh"))
-            .then(include_str!("hardware.sh"))
-            .then(include_str!("network.sh"))
-            .then("exit 0");
-        let output = script.run(context, "gathering facts", "the script of `setup`").await?;
-        let facts = facts(&Seen::parse(&output.stdout_text()), &collectors);
+        let fact_path = text_or(args, "fact_path", "/etc/ansible/facts.d")?;
+        let survey = requests::survey(&collectors, patience, &fact_path);
+        let seen = survey.send(context, "gathering facts", "the script of `setup`").await?;
+        let facts = facts(&seen, &collectors);
         let mut prefixed = Map::new();
         for (name, value) in facts {
             let name = format!("ansible_{}", name.replace('-', "_"));

@@ -5,6 +5,9 @@ use crate::modules::seen::Seen;
 use serde_json::{Value, json};
 use std::collections::HashMap;
 
+pub(super) const FINDMNT: &str = "findmnt --list --noheadings --notruncate";
+pub(super) const LSBLK: &str = "lsblk --list --noheadings --paths --output NAME,UUID --exclude 2";
+
 pub(super) fn facts(seen: &Seen) -> Facts {
     let sizes = sizes(seen);
     let uuids = uuids(seen);
@@ -103,8 +106,7 @@ fn sizes(seen: &Seen) -> HashMap<String, Size> {
 }
 
 fn uuids(seen: &Seen) -> HashMap<&str, &str> {
-    let said =
-        seen.said("lsblk --list --noheadings --paths --output NAME,UUID --exclude 2").unwrap_or("");
+    let said = seen.said(LSBLK).unwrap_or_default();
     let pairs = said.lines().filter_map(|line| line.trim().rsplit_once(char::is_whitespace));
     let mut uuids = HashMap::new();
     for (device, uuid) in pairs {
@@ -115,7 +117,7 @@ fn uuids(seen: &Seen) -> HashMap<&str, &str> {
 
 /// Where a part of another file system is mounted: its source ends in the part's path in brackets.
 fn bound(seen: &Seen) -> Vec<&str> {
-    let said = seen.said("findmnt --list --noheadings --notruncate").unwrap_or_default();
+    let said = seen.said(FINDMNT).unwrap_or_default();
     let fields = said.lines().filter_map(|line| {
         let mut fields = line.split_whitespace();
         Some((fields.next()?, fields.next()?))

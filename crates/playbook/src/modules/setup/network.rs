@@ -3,22 +3,26 @@
 use super::{Facts, object};
 use crate::modules::seen::Seen;
 use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
+
+/// Commands that show the default route of IPv4 and IPv6. They send no packet.
+pub(super) const ROUTES: [&str; 2] =
+    ["ip -4 route get 8.8.8.8", "ip -6 route get 2404:6800:400a:800::1012"];
 
 pub(super) fn facts(seen: &Seen) -> Facts {
     if !seen.has("addresses") {
         return Facts::new();
     }
+    let names: BTreeSet<&str> =
+        seen.names("exists /sys/class/net/").filter_map(|path| path.strip_suffix('/')).collect();
     let mut network = Network {
-        interfaces: seen.names("interface ").map(|name| interface(seen, name)).collect(),
-        ways: [
-            way(seen, "ip -4 route get 8.8.8.8"),
-            way(seen, "ip -6 route get 2404:6800:400a:800::1012"),
-        ],
+        interfaces: names.into_iter().map(|name| interface(seen, name)).collect(),
+        ways: ROUTES.map(|command| way(seen, command)),
         addresses: [Vec::new(), Vec::new()],
     };
     network.read(seen.raw("addresses").unwrap_or_default(), false);
-    network.read(seen.raw("second addresses").unwrap_or_default(), true);
+    network.read(seen.said("ip addr show secondary").unwrap_or_default(), true);
     let Network { interfaces, ways: [four, six], addresses: [all_four, all_six] } = network;
     let names: Vec<String> = interfaces.keys().map(|name| name.replace(':', "_")).collect();
     let mut facts = object(json!({
@@ -46,14 +50,15 @@ fn interface(seen: &Seen, name: &str) -> (String, Value) {
             facts.insert(fact.to_owned(), value);
         }
     };
-    let base = |path: &str| json!(path.rsplit('/').next());
+    let target = |link: &str| seen.target(&format!("{directory}/{link}"))?.rsplit('/').next();
     set("macaddress", text("address").filter(|it| *it != "00:00:00:00:00:00").map(Value::from));
     set("mtu", number("mtu").map(Value::from));
     set("active", text("operstate").map(|state| json!(state != "down")));
-    set("module", text("device/driver/module").map(base));
+    set("module", target("device/driver/module").map(Value::from));
     set("type", text("type").map(|kind| json!(kind_name(kind))));
     if seen.exists(&format!("{directory}/bridge")) {
-        let ports: Vec<&str> = seen.lines(&format!("{directory}/brif")).collect();
+        let prefix = format!("exists {directory}/brif/");
+        let ports: Vec<&str> = seen.names(&prefix).collect();
         set("type", Some(json!("bridge")));
         set("interfaces", Some(json!(ports)));
         set("id", Some(json!(text("bridge/bridge_id").unwrap_or_default())));
@@ -77,7 +82,7 @@ fn interface(seen: &Seen, name: &str) -> (String, Value) {
         let permanent = text("bonding_slave/perm_hwaddr").unwrap_or_default();
         set("perm_macaddress", Some(json!(permanent)));
     }
-    set("pciid", text("device").map(base));
+    set("pciid", target("device").map(Value::from));
     set("speed", number("speed").map(Value::from));
     let flags = text("flags").and_then(|text| text.strip_prefix("0x"));
     let flags = flags.and_then(|digits| u32::from_str_radix(digits, 16).ok());

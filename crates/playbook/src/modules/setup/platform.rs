@@ -44,7 +44,7 @@ pub(super) fn facts(seen: &Seen) -> Facts {
 
 /// The first of the host's names that has a dot, else the first one there is.
 fn full_name(seen: &Seen, node: &str) -> String {
-    if let Some(name) = seen.text("full name of this host") {
+    if let Some(name) = seen.text("hostname -f") {
         return name.to_owned();
     }
     // The address stands in front.

@@ -5,7 +5,7 @@ use crate::modules::seen::Seen;
 use serde_json::json;
 
 /// Programs that install packages; the last one that is there counts.
-const INSTALLERS: &[(&str, &str)] = &[
+pub(super) const INSTALLERS: &[(&str, &str)] = &[
     ("/usr/bin/yum", "dnf"),
     ("/usr/bin/dnf-3", "dnf"),
     ("/usr/bin/dnf5", "dnf5"),
@@ -21,6 +21,16 @@ const INSTALLERS: &[(&str, &str)] = &[
     ("/usr/sbin/sorcery", "sorcery"),
 ];
 
+/// Names of dnf; each may be a link to dnf5.
+pub(super) const DNF: [&str; 2] = ["/usr/bin/dnf", "/usr/bin/microdnf"];
+
+/// Succeeds if apt was installed from an RPM package.
+pub(super) const OWNER_OF_APT: &str = "/usr/bin/rpm -q --whatprovides /usr/bin/apt-get";
+
+/// Paths of which one exists if systemd was booted.
+pub(super) const SYSTEMD_SIGNS: [&str; 3] =
+    ["/run/systemd/system", "/dev/.run/systemd", "/dev/.systemd"];
+
 pub(super) fn packages(seen: &Seen) -> Facts {
     let present = INSTALLERS.iter().rev().find(|(path, _)| seen.exists(path));
     let present = present.map_or("unknown", |(_, name)| name);
@@ -31,7 +41,7 @@ pub(super) fn packages(seen: &Seen) -> Facts {
         Some("Altlinux") if present == "apt" => "apt_rpm",
         _ => present,
     };
-    let of_rpm = seen.said("/usr/bin/rpm -q --whatprovides /usr/bin/apt-get").is_some();
+    let of_rpm = seen.said(OWNER_OF_APT).is_some();
     let name = if name == "apt" && of_rpm { "apt_rpm" } else { name };
     object(json!({ "pkg_mgr": name }))
 }
@@ -40,22 +50,20 @@ fn red_hat(seen: &Seen) -> &'static str {
     if seen.exists("/run/ostree-booted") {
         return "atomic_container";
     }
-    let mut programs = ["/usr/bin/dnf", "/usr/bin/microdnf"].into_iter();
-    match programs.find(|path| seen.exists(path)) {
+    match DNF.iter().find_map(|path| seen.target(path)) {
         None => "unknown",
-        Some(path) if seen.text(&format!("target {path}")) == Some("/usr/bin/dnf5") => "dnf5",
+        Some("/usr/bin/dnf5") => "dnf5",
         Some(_) => "dnf",
     }
 }
 
 /// Whether systemd was booted.
 fn is_systemd(seen: &Seen) -> bool {
-    let signs = ["/run/systemd/system", "/dev/.run/systemd", "/dev/.systemd"];
-    seen.has("program systemctl") && signs.iter().any(|path| seen.exists(path))
+    seen.has_program("systemctl") && SYSTEMD_SIGNS.iter().any(|path| seen.exists(path))
 }
 
 pub(super) fn services(seen: &Seen) -> Facts {
-    let init = seen.text("target /sbin/init");
+    let init = seen.text("readlink /sbin/init");
     let base = |path: &'_ str| path.rsplit('/').next().unwrap_or_default().to_owned();
     let first = seen.text("/proc/1/comm").or(init).map(base);
     // `init` says nothing, and a shell is that of a container.
@@ -81,11 +89,11 @@ fn by_signs(seen: &Seen, init: Option<&str>) -> &'static str {
     let offline = init.is_some_and(|path| path.rsplit('/').next() == Some("systemd"));
     if is_systemd(seen) {
         "systemd"
-    } else if seen.has("program initctl") && seen.exists("/etc/init") {
+    } else if seen.has_program("initctl") && seen.exists("/etc/init") {
         "upstart"
     } else if seen.exists("/sbin/openrc") {
         "openrc"
-    } else if seen.has("program systemctl") && offline {
+    } else if seen.has_program("systemctl") && offline {
         "systemd"
     } else if seen.exists("/etc/init.d") {
         "sysvinit"

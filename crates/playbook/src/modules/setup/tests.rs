@@ -100,14 +100,14 @@ fn the_version_of_the_kernel_keeps_its_blanks() {
 #[test]
 fn summer_is_the_half_of_the_year_that_is_further_east() {
     let line = "2026 01 Friday 5 46 20 18 47 01 1795200421 CET +0100 321561002\n";
-    let zone = |halves: &str| {
-        let facts = clock::facts(&seen(&[("date", &format!("{line}{halves}"))]));
+    let zone = |january: &str, july: &str| {
+        let facts = clock::facts(&seen(&[("date", line), ("january", january), ("july", july)]));
         facts["date_time"].clone()
     };
-    let north = zone("CET +0100\nCEST +0200\n");
+    let north = zone("CET +0100", "CEST +0200");
     assert_eq!((&north["tz"], &north["tz_dst"]), (&json!("CET"), &json!("CEST")));
     assert_eq!(north["iso8601_micro"], "2026-11-20T18:47:01.321561Z");
-    assert_eq!(zone("AEDT +1100\nAEST +1000\n")["tz_dst"], "AEDT");
+    assert_eq!(zone("AEDT +1100", "AEST +1000")["tz_dst"], "AEDT");
     let busybox =
         clock::facts(&seen(&[("date", "2026 01 Fri 5 46 20 18 47 01 1795200421 UTC +0000 %N\n")]));
     assert_eq!(busybox["date_time"]["iso8601_basic"], "20260120T184701000000");

@@ -4,8 +4,11 @@ use super::{Facts, object};
 use crate::modules::seen::Seen;
 use serde_json::{Map, json};
 
+/// Where the host's SSH keys may be.
+pub(super) const KEY_DIRECTORIES: [&str; 3] = ["/etc/ssh", "/etc/openssh", "/etc"];
+
 pub(super) fn environment(seen: &Seen) -> Facts {
-    let text = seen.raw("env").unwrap_or_default();
+    let text = seen.raw("/proc/self/environ").unwrap_or_default();
     let pairs = text.split('\0').filter_map(|pair| pair.split_once('='));
     let names: Map<_, _> = pairs.map(|(name, value)| (name.to_owned(), json!(value))).collect();
     object(json!({ "env": names }))
@@ -44,7 +47,7 @@ fn account(seen: &Seen, wanted: impl Fn(&[&str]) -> bool) -> Option<Vec<&str>> {
 /// The public host keys of the first directory that has any.
 pub(super) fn host_keys(seen: &Seen) -> Facts {
     let mut facts = Facts::new();
-    for directory in ["/etc/ssh", "/etc/openssh", "/etc"] {
+    for directory in KEY_DIRECTORIES {
         for kind in ["dsa", "rsa", "ecdsa", "ed25519"] {
             let text = seen.text(&format!("{directory}/ssh_host_{kind}_key.pub"));
             let mut words = text.unwrap_or_default().split_whitespace();

@@ -142,7 +142,10 @@ fn processor(seen: &Seen, found: &mut Found) {
         Some(id) if id.starts_with('0') => found.host("linux_vserver"),
         Some(_) => found.guest("linux_vserver"),
     }
-    for line in seen.lines("machine of a processor") {
+    let relevant = |line: &&str| {
+        ["model name", "vendor_id", "machine"].iter().any(|name| line.starts_with(name))
+    };
+    for line in seen.lines("/proc/cpuinfo").filter(relevant) {
         let kinds = [
             ("^model name.*QEMU Virtual CPU", "kvm"),
             ("^vendor_id.*User Mode Linux", "uml"),
@@ -160,7 +163,8 @@ fn processor(seen: &Seen, found: &mut Found) {
 }
 
 fn modules(seen: &Seen, found: &mut Found) {
-    let loaded: Vec<&str> = seen.lines("modules of the kernel").collect();
+    let loaded: Vec<&str> =
+        seen.lines("/proc/modules").filter_map(|line| line.split(' ').next()).collect();
     if loaded.contains(&"kvm") {
         found.host("kvm");
     }
