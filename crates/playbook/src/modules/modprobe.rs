@@ -2,6 +2,7 @@
 
 use super::host_script::HostScript;
 use super::seen::Seen;
+use super::survey::{SYSTEM_PATH, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
@@ -37,10 +38,12 @@ impl Module for Modprobe {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedModule::read(args)?;
-        let look = HostScript::default().set("name", &wanted.name);
-        let look = look.then(include_str!("modprobe.sh"));
-        let output = look.run(context, "inspecting a kernel module", "modprobe").await?;
-        let seen = Seen::parse(&output.stdout_text());
+        let survey = Survey::new()
+            .files(["/proc/modules"])
+            .run_named("built in", "cat \"/lib/modules/$(uname -r)/modules.builtin\"")
+            .then(&format!("for file in {LOADED_AT_BOOT}/* {OPTIONS}/*; do"))
+            .then("[ ! -f \"$file\" ] || file_or_exit \"$file\"; done");
+        let seen = survey.send(context, "inspecting a kernel module", "modprobe").await?;
         let (mut commands, writes) = (wanted.now(&seen, context.check), wanted.later(&seen));
         let changed = !commands.is_empty() || !writes.is_empty();
         let mut outcome = Outcome { changed, ..Outcome::default() };
@@ -58,7 +61,7 @@ impl Module for Modprobe {
         }
         if !commands.is_empty() {
             let script = HostScript::default().then(include_str!("replace_file.sh"));
-            let script = script.then("PATH=$PATH:/sbin:/usr/sbin");
+            let script = script.then(SYSTEM_PATH);
             let script = script.then(&commands.join(" &&\n"));
             let essence = format!("modprobe {}", wanted.name);
             script.run(context, "loading or unloading a kernel module", &essence).await?;
@@ -99,9 +102,17 @@ impl WantedModule {
         })
     }
 
+    /// Whether the module is loaded or built into the kernel.
+    fn is_loaded(&self, seen: &Seen) -> bool {
+        let (entry, file) =
+            (format!("{} ", self.name.replace('-', "_")), format!("/{}.ko", self.name));
+        seen.lines("/proc/modules").any(|line| line.starts_with(&entry))
+            || seen.lines("built in").any(|line| line.ends_with(&file))
+    }
+
     fn now(&self, seen: &Seen, check: bool) -> Vec<String> {
         let dry = if check { " -n" } else { "" };
-        match (seen.has("loaded"), self.absent) {
+        match (self.is_loaded(seen), self.absent) {
             (false, false) => {
                 let params: Vec<String> = self.params.split_whitespace().map(quote).collect();
                 let words = [vec![format!("modprobe{dry} {}", self.name)], params].concat();
@@ -130,9 +141,9 @@ impl WantedModule {
         let Some(persistent) = self.persistent else { return Vec::new() };
         let mut writes: Vec<(String, String)> = Vec::new();
         let files = |directory: &'static str| {
-            seen.names("file ").filter(move |path| path.starts_with(directory))
+            seen.names("").filter(move |path| path.starts_with(directory))
         };
-        let lines = |path: &str| seen.raw(&format!("file {path}")).unwrap_or_default().lines();
+        let lines = |path: &str| seen.raw(path).unwrap_or_default().lines();
         let loads = files(LOADED_AT_BOOT).any(|path| lines(path).any(|line| self.loads(line)));
         let options: BTreeSet<&str> = files(OPTIONS)
             .flat_map(|path| lines(path).filter_map(|line| self.option(line)))
@@ -176,4 +187,19 @@ fn commented<'a, L: Iterator<Item = &'a str>>(
         changed.push((path.to_owned(), text));
     }
     changed
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_kernel_lists_a_loaded_module_with_underscores() {
+        let seen = Seen::parse("\u{1e}/proc/modules\nbr_netfilter 32768 0 - Live 0x0\n");
+        for (name, loaded) in [("br-netfilter", true), ("br_netfilter", true), ("br", false)] {
+            let (name, params) = (name.to_owned(), String::new());
+            let wanted = WantedModule { name, absent: false, params, persistent: None };
+            assert_eq!(wanted.is_loaded(&seen), loaded, "{}", wanted.name);
+        }
+    }
 }

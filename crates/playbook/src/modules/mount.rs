@@ -3,6 +3,7 @@
 use super::args::whole_number;
 use super::host_script::HostScript;
 use super::seen::Seen;
+use super::survey::{SYSTEM_PATH, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
 use async_trait::async_trait;
 use rrecover_base::quote;
@@ -22,6 +23,12 @@ const STATES: &[&str] = &[
     "remounted",
     "unmounted",
 ];
+
+/// The kernel's table of mounts, and the index of the source in its lines.
+const MOUNTS: (&str, usize) = ("/proc/self/mounts", 0);
+
+/// Its other table, and the index of the directory that a bind mount shows.
+const ROOTS: (&str, usize) = ("/proc/self/mountinfo", 3);
 
 #[async_trait]
 impl Module for Mount {
@@ -53,11 +60,13 @@ impl Module for Mount {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedMount::read(args)?;
-        let script = HostScript::default().set("place", &wanted.place).set("fstab", &wanted.fstab);
-        let look = script.clone().then(include_str!("mount.sh"));
-        let output = look.run(context, "inspecting a mount", "cat /proc/self/mounts").await?;
-        let seen = Seen::parse(&output.stdout_text());
-        let table = seen.raw("fstab").unwrap_or_default();
+        let survey = Survey::new()
+            .run_named("real path", &format!("readlink -f {}", quote(&wanted.place)))
+            .files([MOUNTS.0, ROOTS.0])
+            .exists([&wanted.place])
+            .file_or_fail(&wanted.fstab);
+        let seen = survey.send(context, "inspecting a mount", "cat /proc/self/mounts").await?;
+        let table = seen.raw(&wanted.fstab).unwrap_or_default();
         let after = wanted.table(table);
         let commands = wanted.commands(&seen, after.is_some())?;
         let changed = after.is_some() || !commands.is_empty();
@@ -68,7 +77,6 @@ impl Module for Mount {
         let mut backup = String::new();
         if changed && !context.check {
             let mut text = String::from(include_str!("replace_file.sh"));
-            text.push_str("PATH=$PATH:/sbin:/usr/sbin\n");
             if let Some(after) = &after {
                 if wanted.backup {
                     text.push_str(BACKUP);
@@ -89,7 +97,8 @@ impl Module for Mount {
             text.extend(commands.iter().map(|command| format!("{command} || {undo}\n")));
             text.push_str("if [ -n \"${old-}\" ]; then rm -f \"$old\"; fi\nexit 0\n");
             let essence = commands.join("; ");
-            let script = script.then(&text);
+            let script =
+                HostScript::default().set("fstab", &wanted.fstab).then(SYSTEM_PATH).then(&text);
             let output = script.run_with(context, "mounting", &essence, Input::Empty).await?;
             output.stdout_text().trim().clone_into(&mut backup);
         }
@@ -209,8 +218,19 @@ impl WantedMount {
         (after.trim_end() != before.trim_end()).then_some(after)
     }
 
+    /// For each mount at this path, the field before the mount point in a table of the kernel.
+    fn mounted<'a>(&self, seen: &'a Seen, table: (&str, usize)) -> impl Iterator<Item = &'a str> {
+        let real =
+            seen.said("real path").map_or(self.place.as_str(), |path| path.trim_end_matches('\n'));
+        let place = real.replace('\\', "\\134").replace(' ', "\\040");
+        seen.lines(table.0).filter_map(move |line| {
+            let mut fields = line.split(' ').skip(table.1);
+            fields.next().filter(|_| fields.next() == Some(&place))
+        })
+    }
+
     fn commands(&self, seen: &Seen, in_table: bool) -> Result<Vec<String>, ModuleError> {
-        let mounted = seen.text("mounted").is_some();
+        let mounted = self.mounted(seen, MOUNTS).next().is_some();
         let place = quote(&self.place);
         let table =
             if self.own_fstab { format!("-T {} ", quote(&self.fstab)) } else { String::new() };
@@ -221,7 +241,7 @@ impl WantedMount {
                 if mounted {
                     commands.push(unmount);
                 }
-                if self.state == "absent" && seen.has("place is there") {
+                if self.state == "absent" && seen.exists(&self.place) {
                     commands.push(format!("rmdir {place}"));
                 }
             }
@@ -254,7 +274,7 @@ impl WantedMount {
     /// A mount where there may be no place for it yet, which goes again when the mount fails.
     fn fresh(&self, mount: &str, seen: &Seen) -> String {
         let place = quote(&self.place);
-        if seen.has("place is there") {
+        if seen.exists(&self.place) {
             return mount.to_owned();
         }
         format!("{{ mkdir -p {place} && {{ {mount} || {{ rmdir {place}; false; }}; }}; }}")
@@ -269,7 +289,7 @@ impl WantedMount {
             options => format!("-o {} ", quote(options)),
         };
         let same =
-            ["mounted", "roots"].iter().any(|record| seen.lines(record).any(|it| it == source));
+            self.mounted(seen, MOUNTS).chain(self.mounted(seen, ROOTS)).any(|it| it == source);
         if mounted && !same {
             return Err(ModuleError::Failed(format!(
                 "`{}` is mounted from a source other than `{source}`; unmount the path first with `state: \

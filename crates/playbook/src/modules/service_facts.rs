@@ -1,8 +1,10 @@
 //! Implements `service_facts`, which lists a host's services and their states.
 
 use super::seen::Seen;
+use super::survey::Survey;
 use super::{Args, Context, FACTS, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 /// The module.
@@ -23,13 +25,22 @@ impl Module for ServiceFacts {
     }
 
     async fn run(&self, context: &Context, _args: &Args) -> Result<Outcome, ModuleError> {
-        let output = context.must("listing services", include_str!("service_facts.sh")).await?;
-        let seen = Seen::parse(&output.stdout_text());
+        let list = |survey: Survey| {
+            let options = "--no-pager --type service --all";
+            survey
+                .run_named("units", &format!("systemctl list-units {options} --plain"))
+                .run_named("unit files", &format!("systemctl list-unit-files {options}"))
+        };
+        let systemd = Survey::new()
+            .programs(["chkconfig", "rc-status", "rc-update", "initctl"])
+            .when("[ -e /run/systemd/system ]", list);
+        let systemd = systemd.send(context, "listing services", "systemctl list-units").await?;
+        let seen = follow_up(&systemd).send(context, "listing services", "systemctl show").await?;
         let mut services = Map::new();
         of_scripts(&seen, &mut services);
         of_openrc(&seen, &mut services);
         of_upstart(&seen, &mut services);
-        of_systemd(&seen, &mut services);
+        of_systemd(&systemd, &seen, &mut services);
         if services.is_empty() {
             let msg = "Failed to find any services. This can be due to privileges or some other \
                        configuration issue.";
@@ -37,6 +48,33 @@ impl Module for ServiceFacts {
         }
         Ok(Outcome::default().with(FACTS, json!({ "services": services })))
     }
+}
+
+/// Requests the lists of the other init systems that the host has, and the states of its unit files.
+fn follow_up(seen: &Seen) -> Survey {
+    let has = |program| seen.has_program(program);
+    let mut survey = Survey::new();
+    if !has("chkconfig") && !has("rc-status") {
+        survey = survey.run_named("sysv", "service --status-all");
+    }
+    if has("initctl") && !has("chkconfig") {
+        survey = survey.run_named("upstart", "initctl list");
+    } else if has("rc-status") && has("rc-update") {
+        survey = survey
+            .run_named("openrc", "rc-status -a -s -m 2>&1")
+            .run_named("runlevels", "rc-update show -v 2>&1");
+    }
+    let units: Vec<String> = unit_files(seen).map(quote).collect();
+    if units.is_empty() {
+        return survey;
+    }
+    survey.run_named("active states", &format!("systemctl show -p ActiveState {}", units.join(" ")))
+}
+
+/// The names of the service unit files, except templates, which have no state.
+fn unit_files(seen: &Seen) -> impl Iterator<Item = &str> {
+    let names = seen.lines("unit files").filter_map(|line| line.split_whitespace().next());
+    names.filter(|name| name.ends_with(".service") && !name.ends_with("@.service"))
 }
 
 /// ` [ + ]  ssh`, as `service --status-all` prints it.
@@ -95,7 +133,7 @@ fn of_upstart(seen: &Seen, services: &mut Map<String, Value>) {
     }
 }
 
-fn of_systemd(seen: &Seen, services: &mut Map<String, Value>) {
+fn of_systemd(seen: &Seen, follow_up: &Seen, services: &mut Map<String, Value>) {
     for line in seen.lines("units").filter(|line| line.contains(".service")) {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [name, _, active, sub, ..] = fields[..] else { continue };
@@ -107,8 +145,9 @@ fn of_systemd(seen: &Seen, services: &mut Map<String, Value>) {
             json!({ "name": name, "state": state, "status": status, "source": "systemd" });
         services.insert(name.to_owned(), service);
     }
-    let asked = seen.lines("states");
-    let states = seen.lines("active states").filter_map(|line| line.strip_prefix("ActiveState="));
+    let asked = unit_files(seen);
+    let states =
+        follow_up.lines("active states").filter_map(|line| line.strip_prefix("ActiveState="));
     let states: Map<String, Value> =
         asked.zip(states).map(|(name, state)| (name.to_owned(), json!(state))).collect();
     for line in seen.lines("unit files").filter(|line| line.contains(".service")) {

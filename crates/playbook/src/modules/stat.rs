@@ -2,9 +2,9 @@
 
 use super::args::wrong;
 use super::look::{self, Entry, Look};
+use super::survey::Survey;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
 use async_trait::async_trait;
-use rrecover_base::quote;
 use serde_json::{Map, Value, json};
 
 /// The module.
@@ -42,14 +42,18 @@ impl Module for Stat {
         let (mime, attributes) =
             (args.boolean("get_mime", true)?, args.boolean("get_attributes", true)?);
         let script = look::script(&path, how).replace("|| exit; else echo; fi\n", UNREADABLE);
-        let script =
-            script + ACCESS + if mime { MIME } else { "" } + if attributes { FLAGS } else { "" };
-        let output = context.must("inspecting a path", script).await?;
-        let said = output.stdout_text();
-        let mut lines = said.lines();
-        let seen = look::parse(&mut lines).ok_or_else(|| {
-            ModuleError::Failed(format!("cannot parse the output of `stat` for {}", quote(&path)))
-        })?;
+        let mut survey = Survey::new().then("record entry").then(&script);
+        for (name, option) in ACCESS {
+            survey = survey.run_named(name, &format!("test {option} \"$p\""));
+        }
+        if mime {
+            survey = survey.run_named("mime", "file --mime-type --mime-encoding \"$p\"");
+        }
+        if attributes {
+            survey = survey.run_named("flags", "lsattr -vd \"$p\"");
+        }
+        let records = survey.send(context, "inspecting a path", &format!("stat {path}")).await?;
+        let seen = look::read(&path, records.raw("entry").unwrap_or_default())?;
         let Some(entry) = seen.entry else {
             return Ok(Outcome::default().with("stat", json!({ "exists": false })));
         };
@@ -57,12 +61,12 @@ impl Module for Stat {
         stat.insert("exists".to_owned(), json!(true));
         stat.insert("path".to_owned(), json!(path));
         whole(&mut stat, &entry);
-        access(&mut stat, lines.next().unwrap_or_default());
+        stat.extend(ACCESS.map(|(name, _)| (name.to_owned(), json!(records.said(name).is_some()))));
         if mime {
-            add_mime(&mut stat, lines.next().unwrap_or_default());
+            add_mime(&mut stat, records.said("mime").unwrap_or_default());
         }
         if attributes {
-            add_flags(&mut stat, lines.next().unwrap_or_default());
+            add_flags(&mut stat, records.said("flags").unwrap_or_default());
         }
         Ok(Outcome::default().with("stat", stat))
     }
@@ -71,25 +75,8 @@ impl Module for Stat {
 /// A file that cannot be read has no checksum, as in Ansible.
 const UNREADABLE: &str = "2>/dev/null || echo; else echo; fi\n";
 
-/// What the user may do, as letters.
-const ACCESS: &str = r#"a=
-[ -r "$p" ] && a=${a}r; [ -w "$p" ] && a=${a}w; [ -x "$p" ] && a=${a}x
-echo "$a"
-"#;
-
-/// What `file` says, when it is there.
-const MIME: &str = r#"if command -v file >/dev/null 2>&1; then
-  m=$(file --mime-type --mime-encoding "$p" 2>/dev/null) || m=
-  echo "${m##*: }"
-else echo; fi
-"#;
-
-/// What `lsattr` says, when it is there.
-const FLAGS: &str = r#"if command -v lsattr >/dev/null 2>&1; then
-  f=$(lsattr -vd "$p" 2>/dev/null) || f=
-  echo "$f"
-else echo; fi
-"#;
+/// What the user may do with the path, and the option of `test` that checks it.
+const ACCESS: [(&str, &str); 3] = [("readable", "-r"), ("writeable", "-w"), ("executable", "-x")];
 
 /// The program that makes the wanted checksum.
 pub(super) fn digest_program(args: &Args) -> Result<&'static str, ModuleError> {
@@ -162,14 +149,9 @@ fn whole(stat: &mut Map<String, Value>, entry: &Entry) {
     }
 }
 
-fn access(stat: &mut Map<String, Value>, letters: &str) {
-    for (name, letter) in [("readable", 'r'), ("writeable", 'w'), ("executable", 'x')] {
-        stat.insert(name.to_owned(), json!(letters.contains(letter)));
-    }
-}
-
-/// `text/plain; charset=us-ascii`.
+/// `/path: text/plain; charset=us-ascii`.
 fn add_mime(stat: &mut Map<String, Value>, said: &str) {
+    let said = said.trim_end().rsplit(": ").next().unwrap_or_default();
     let (kind, charset) = said.split_once("; charset=").unwrap_or(("unknown", "unknown"));
     stat.insert("mimetype".to_owned(), json!(kind));
     stat.insert("charset".to_owned(), json!(charset));

@@ -2,7 +2,7 @@
 
 use super::host_script::HostScript;
 use super::paths;
-use super::seen::Seen;
+use super::survey::{SYSTEM_PATH, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
@@ -41,11 +41,13 @@ impl Module for Sysctl {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedSetting::read(args)?;
-        let output =
-            wanted.look().run(context, "inspecting a kernel parameter", "sysctl -n").await?;
-        let seen = Seen::parse(&output.stdout_text());
-        let before = seen.raw("file").unwrap_or_default();
-        let now = seen.text("now").unwrap_or_default();
+        let survey = Survey::new()
+            .run_named("now", &format!("sysctl -e -n {}", quote(&wanted.name)))
+            .file_or_fail(&wanted.file);
+        let seen = survey.send(context, "inspecting a kernel parameter", "sysctl -n").await?;
+        let missing = || ModuleError::Failed("there is no `sysctl` on the host".to_owned());
+        let now = seen.raw("now").ok_or_else(missing)?;
+        let before = seen.raw(&wanted.file).unwrap_or_default();
         let after = wanted.content(before);
         let right = now.split_whitespace().eq(wanted.value.split_whitespace());
         let in_file = after.is_some();
@@ -112,16 +114,6 @@ impl WantedSetting {
         })
     }
 
-    fn look(&self) -> HostScript {
-        let script = HostScript::default().set("file", &self.file).set("name", &self.name);
-        script.then(
-            "PATH=$PATH:/sbin:/usr/sbin; command -v sysctl >/dev/null || \
-             { echo 'there is no `sysctl` on the host' >&2; exit 1; }\n\
-             printf '\\036now\\n'; sysctl -e -n \"$name\" 2>/dev/null\n\
-             printf '\\036file\\n'; if [ -e \"$file\" ]; then cat \"$file\" || exit; fi\nexit 0",
-        )
-    }
-
     /// The file as it should be; `None` when it is. Other settings in it are spelled anew, and lose
     /// their repetitions.
     fn content(&self, before: &str) -> Option<String> {
@@ -168,7 +160,7 @@ impl WantedSetting {
         let mut text = String::from(include_str!("replace_file.sh"));
         // It may exit with 0 although it could not set a value.
         text.push_str(
-            "PATH=$PATH:/sbin:/usr/sbin\napply() { said=$(LC_ALL=C sysctl \"$@\" 2>&1) && ! \
+            "apply() { said=$(LC_ALL=C sysctl \"$@\" 2>&1) && ! \
              printf '%s\\n' \"$said\" | grep -Eq '^sysctl: setting key \"[^\"]+\"(, ignoring)?: \
              (Invalid argument|Read-only file system)$' || { printf '%s\\n' \"$said\" >&2; exit 1; }; }\n",
         );
@@ -182,6 +174,6 @@ impl WantedSetting {
         if self.reload {
             text.push_str(&format!("apply {ignore}-p \"$file\"\n"));
         }
-        HostScript::default().set("file", &self.file).then(&text)
+        HostScript::default().set("file", &self.file).then(SYSTEM_PATH).then(&text)
     }
 }

@@ -4,11 +4,12 @@
 
 mod wanted;
 
-use super::host_script::HostScript;
 use super::seen::Seen;
+use super::survey::{SUCCEEDED, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
+use std::time::Duration;
 use wanted::{Compare, Spec, WantedPackages};
 
 /// The module.
@@ -17,6 +18,12 @@ pub(super) struct Apt;
 
 const ENVIRONMENT: &str = "export PATH=\"$PATH:/sbin:/usr/sbin\" LC_ALL=C \
                            DEBIAN_FRONTEND=noninteractive DEBIAN_PRIORITY=critical\n";
+
+/// Where apt keeps its package lists.
+const LISTS: &str = "/var/lib/apt/lists";
+
+/// A file that a hook of some distributions touches after each update of the lists.
+const STAMP: &str = "/var/lib/apt/periodic/update-success-stamp";
 
 #[async_trait]
 impl Module for Apt {
@@ -30,8 +37,7 @@ impl Module for Apt {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedPackages::read(args)?;
-        let seen = wanted.look(context).await?;
-        let updated = seen.has("updated");
+        let (seen, updated) = wanted.update_and_inspect(context).await?;
         let mut outcome = Outcome::default();
         let manual = wanted.by_hand(&seen);
         if !manual.is_empty() && !context.check {
@@ -59,26 +65,73 @@ impl Module for Apt {
         let nothing_else =
             wanted.specs.is_empty() && wanted.deb.is_none() && wanted.upgrade.is_none();
         outcome.changed |= nothing_else && updated;
-        let time = seen.text("time").and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
-        Ok(outcome.with("cache_updated", updated).with("cache_update_time", time))
+        Ok(outcome
+            .with("cache_updated", updated)
+            .with("cache_update_time", seconds(&seen, "updated")))
     }
 }
 
 impl WantedPackages {
-    async fn look(&self, context: &Context) -> Result<Seen, ModuleError> {
-        let names: Vec<&str> = self.specs.iter().map(|spec| spec.name.as_str()).collect();
-        let flag = |on: bool| if on { "yes" } else { "" };
-        let script = HostScript::default()
-            .set("update", flag(self.update))
-            .set("valid", &self.valid.to_string())
-            .set("check", flag(context.check))
-            .set("retries", &self.retries.to_string())
-            .set("longest_delay", &self.longest_delay.to_string())
-            .set("names", &names.join(" "))
-            .set("deb", self.deb.as_deref().unwrap_or_default())
-            .then(include_str!("look.sh"));
-        let output = script.run(context, "inspecting packages", "apt-get update").await?;
-        Ok(Seen::parse(&output.stdout_text()))
+    /// Updates the package lists if they are too old, and inspects the packages. Also returns whether an update was
+    /// due. Without `cache_valid_time` it always is, and shares its round trip with the inspection.
+    async fn update_and_inspect(&self, context: &Context) -> Result<(Seen, bool), ModuleError> {
+        if !self.update || self.valid > 0 || context.check {
+            let seen = self.inspect(context, Survey::new()).await?;
+            let expiry = seconds(&seen, "updated").saturating_add(self.valid);
+            let due = self.update && (self.valid == 0 || expiry < seconds(&seen, "now"));
+            if !due || context.check {
+                return Ok((seen, due));
+            }
+        }
+        let (mut attempts, mut delay) = (1, 1);
+        loop {
+            let survey = Survey::new()
+                .then(ENVIRONMENT)
+                .run_named("update", "apt-get -q update -o APT::Update::Error-Mode=any 2>&1")
+                // `apt-get update` only touches the lists that are new.
+                .when(SUCCEEDED, |survey| survey.then(&format!("[ -e {STAMP} ] || touch {LISTS}")));
+            let seen = self.inspect(context, survey).await?;
+            if seen.said("update").is_some() {
+                return Ok((seen, true));
+            }
+            if attempts >= self.retries {
+                let output = seen.text("update").unwrap_or_default();
+                let message =
+                    format!("Failed to update apt cache after {attempts} retries: {output}");
+                return Err(ModuleError::Failed(message));
+            }
+            delay = delay.min(self.longest_delay);
+            tokio::time::sleep(Duration::from_secs(delay)).await;
+            (attempts, delay) = (attempts + 1, delay * 2);
+        }
+    }
+
+    /// Sends a survey, with requests for the age of the lists and the states of the packages added.
+    async fn inspect(&self, context: &Context, survey: Survey) -> Result<Seen, ModuleError> {
+        let state =
+            |name: &str| format!("dpkg-query -W -f '${{db:Status-Abbrev}}|${{Version}}\\n' {name}");
+        let mut survey = survey
+            .programs(["apt-get"])
+            .run_named("updated", &format!("stat -c %Y {STAMP} {LISTS}"))
+            .run_named("now", "date +%s");
+        let names: Vec<String> = self.specs.iter().map(|spec| quote(&spec.name)).collect();
+        for (spec, name) in self.specs.iter().zip(&names) {
+            survey = survey.run_named(&format!("package {}", spec.name), &state(name));
+        }
+        if !names.is_empty() {
+            survey =
+                survey.run_named("automatic", &format!("apt-mark showauto {}", names.join(" ")));
+        }
+        if let Some(deb) = self.deb.as_deref().map(quote) {
+            survey = survey
+                .run_or_fail("deb", &format!("dpkg-deb -f {deb} Package Version"))
+                .run_named("package of deb", &state(&format!("\"$(dpkg-deb -f {deb} Package)\"")));
+        }
+        let seen = survey.send(context, "inspecting packages", "dpkg-query").await?;
+        if !seen.has_program("apt-get") {
+            return Err(ModuleError::Failed("there is no apt-get on the host".to_owned()));
+        }
+        Ok(seen)
     }
 
     /// Packages that were installed for others, and are wanted for themselves now.
@@ -157,7 +210,7 @@ impl WantedPackages {
         let (Some(name), Some(version)) = (field("Package: "), field("Version: ")) else {
             return Err(ModuleError::Failed(format!("`{deb}` is not a Debian package")));
         };
-        let state = seen.text(&format!("package {name}")).unwrap_or_default();
+        let state = seen.text("package of deb").unwrap_or_default();
         let installed = state.split_once('|').filter(|(status, _)| status.starts_with("ii"));
         if let Some((_, installed)) = installed {
             if installed == version {
@@ -183,6 +236,11 @@ impl WantedPackages {
         }
         Ok(Outcome { stdout, stderr, ..Outcome::default() })
     }
+}
+
+/// The time in the first line of a record, in seconds since 1970; 0 if there is none.
+fn seconds(seen: &Seen, record: &str) -> u64 {
+    seen.lines(record).next().and_then(|line| line.parse().ok()).unwrap_or_default()
 }
 
 /// Whether an installed version is as a task wants it.
@@ -217,11 +275,11 @@ fn summary(said: &str) -> String {
 
 /// Removes downloaded packages, and says whether there were any.
 async fn clean(context: &Context) -> Result<bool, ModuleError> {
-    let act = if context.check { ":" } else { "apt-get clean" };
-    let script = format!(
-        "{ENVIRONMENT}for file in /var/cache/apt/archives/*.deb /var/cache/apt/archives/partial/*.deb; do\n\
-         if [ -e \"$file\" ]; then echo some; break; fi; done\n{act}"
-    );
-    let output = context.must("removing downloaded packages", script).await?;
-    Ok(!output.stdout.is_empty())
+    let mut survey = Survey::new()
+        .exists(["/var/cache/apt/archives/*.deb", "/var/cache/apt/archives/partial/*.deb"]);
+    if !context.check {
+        survey = survey.run_or_fail("clean", "apt-get clean");
+    }
+    let seen = survey.send(context, "removing downloaded packages", "apt-get clean").await?;
+    Ok(seen.names("exists ").next().is_some())
 }

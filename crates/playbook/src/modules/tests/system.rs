@@ -125,3 +125,14 @@ async fn a_file_that_cannot_be_read_does_not_count_as_empty() {
         assert!(error.contains("Is a directory"), "{error}");
     }
 }
+
+#[tokio::test]
+async fn modprobe_leaves_a_module_of_the_kernel_itself_alone() {
+    let mut bench = Bench::new();
+    bench.stub("modprobe", "").await;
+    bench.stub("cat", "case $1 in */modules.builtin) echo kernel/net/built-in.ko ;; esac").await;
+    for (name, changed) in [("built-in", false), ("in", true)] {
+        let outcome = bench.run("modprobe", json!({"name": name})).await.unwrap();
+        assert_eq!(outcome.changed, changed, "{name}");
+    }
+}
