@@ -15,6 +15,7 @@ use support::modules::{Container, Host, Oracle};
 
 slow!(
     accounts_become_what_ansible_makes_of_them,
+    a_home_is_moved_and_created_as_by_ansible,
     a_password_is_never_an_argument_of_a_program,
     without_useradd_an_account_that_would_change_is_refused,
     services_are_managed_and_listed_as_by_ansible,
@@ -172,6 +173,16 @@ async fn accounts_become_what_ansible_makes_of_them() {
     }
 }
 
+async fn a_home_is_moved_and_created_as_by_ansible() {
+    let twins = Twins::boot("homes").await;
+    twins.sh("useradd -m ann && useradd -M bob && echo mine >/home/ann/.profile").await;
+    twins.sh("sed -i /^HOME_MODE/d /etc/login.defs && echo 'UMASK 027' >>/etc/login.defs").await;
+    twins.task("user", "user", json!({"name": "bob", "uid": 2000, "group": "adm"})).await;
+    twins.same("stat -c '%a %u %g %n' /home/bob /home/bob/.profile").await;
+    twins.task("user", "user", json!({"name": "ann", "home": "/srv/ann", "move_home": true})).await;
+    twins.same("cat /srv/ann/.profile; stat -c '%a %U' /srv/ann").await;
+}
+
 async fn a_password_is_never_an_argument_of_a_program() {
     let container = Container::boot("secret", &[]).await;
     let spy = "mv /usr/sbin/chpasswd /usr/sbin/chpasswd.real && mv /usr/sbin/useradd \
@@ -299,6 +310,17 @@ async fn the_name_of_a_host_is_the_one_it_keeps() {
     let checked = twins.ours.host.check("hostname", json!({"name": "never"})).await.unwrap();
     assert!(checked.changed);
     assert_eq!(twins.ours.host.sh("uname -n").await, "short\n");
+    let host = &twins.ours.host;
+    let task = json!({"name": "red", "use": "redhat"});
+    assert!(host.run("hostname", task.clone()).await.is_err());
+    host.sh("mkdir -p /etc/sysconfig; printf 'HOSTNAME=a\\nA=b\\n' >/etc/sysconfig/network").await;
+    assert!(settles(host, "hostname", task).await.changed);
+    assert_eq!(host.sh("cat /etc/sysconfig/network; uname -n").await, "A=b\nHOSTNAME=red\nred\n");
+    assert!(settles(host, "hostname", json!({"name": "now", "use": "generic"})).await.changed);
+    assert_eq!(host.sh("cat /etc/hostname; uname -n").await, "short\nnow\n");
+    host.sh("rm -f /usr/bin/hostnamectl").await;
+    assert!(settles(host, "hostname", json!({"name": "detected"})).await.changed);
+    assert_eq!(host.sh("cat /etc/hostname; uname -n").await, "detected\ndetected\n");
 }
 
 async fn settings_modules_and_mounts_are_as_wanted() {
@@ -463,4 +485,16 @@ async fn packages_are_installed_updated_and_removed() {
     for bad in [json!({"name": "a*"}), json!({"name": "-o=x"}), json!({"state": "present"})] {
         assert!(host.run("apt", bad.clone()).await.is_err(), "{bad}");
     }
+    updates_are_retried(host).await;
+}
+
+async fn updates_are_retried(host: &Host) {
+    host.sh("printf '#!/bin/sh\\necho >>/calls; echo no mirror; [ $(wc -l </calls) -gt 3 ]' \
+             >/usr/bin/apt-get; touch -d '2 days ago' /var/lib/apt/lists")
+        .await;
+    let task = json!({"update_cache": true, "update_cache_retries": 2});
+    let error = host.run("apt", task.clone()).await.unwrap_err().to_string();
+    assert!(error.contains("after 2 retries: no mirror"), "{error}");
+    assert_eq!(host.run("apt", task).await.unwrap().values["cache_updated"], true);
+    assert_eq!(host.sh("wc -l </calls").await, "4\n");
 }

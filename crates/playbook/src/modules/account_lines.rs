@@ -3,7 +3,7 @@
 use super::{Args, ModuleError};
 use serde_json::Value;
 
-/// Shell functions that print them.
+/// The shell function `entries`, which prints them.
 pub(super) const FUNCTIONS: &str = include_str!("account_lines.sh");
 
 /// A line of `/etc/group`.

@@ -4,6 +4,7 @@ use super::account_lines::{FUNCTIONS, GroupLine, account_name};
 use super::args::whole_number;
 use super::host_script::HostScript;
 use super::seen::Seen;
+use super::survey::{SYSTEM_PATH, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
@@ -39,8 +40,10 @@ impl Module for Group {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedGroup::read(args)?;
-        let output = wanted.look().run(context, "inspecting a group", "getent group").await?;
-        let seen = Seen::parse(&output.stdout_text());
+        let entry = format!("entries group {}", quote(&wanted.name));
+        let survey =
+            Survey::new().then(FUNCTIONS).programs(["groupadd"]).run_named("group", &entry);
+        let seen = survey.send(context, "inspecting a group", "getent group").await?;
         let before = seen.lines("group").find_map(GroupLine::parse);
         let Some(command) = wanted.command(&seen, before.as_ref())? else {
             return Ok(wanted.finish(Outcome::default(), before.as_ref()));
@@ -52,8 +55,8 @@ impl Module for Group {
         if context.check {
             return Ok(wanted.finish(outcome, before.as_ref()));
         }
-        let script =
-            wanted.script().then(&format!("{command} || exit\nentry group \"$name\" || :"));
+        let script = HostScript::default().then(SYSTEM_PATH).then(FUNCTIONS);
+        let script = script.then(&format!("{command} || exit\n{entry} || :"));
         let output = script.run(context, "changing a group", &command).await?;
         let after = output.stdout_text().lines().find_map(GroupLine::parse);
         if after.is_some() == wanted.absent {
@@ -100,14 +103,6 @@ impl WantedGroup {
         Ok(wanted)
     }
 
-    fn script(&self) -> HostScript {
-        HostScript::default().set("name", &self.name).then(FUNCTIONS)
-    }
-
-    fn look(&self) -> HostScript {
-        self.script().then("programs groupadd\nrecord group\nentry group \"$name\" || :")
-    }
-
     /// What has to be done.
     fn command(
         &self,
@@ -124,7 +119,7 @@ impl WantedGroup {
         };
         let id = self.id.map_or_default(|id| format!("-g {id} "));
         let shared = if self.shared { "-o " } else { "" };
-        if !seen.has("program groupadd") {
+        if !seen.has_program("groupadd") {
             return Err(ModuleError::Refused {
                 reason: "`groupadd` and its related tools are not installed on the host".to_owned(),
                 hint: "install `shadow` (or `passwd`) on the host first".to_owned(),

@@ -16,6 +16,8 @@ pub(super) struct Found {
     locked: bool,
     same_password: bool,
     has_home: bool,
+    /// The mode of a new home directory.
+    home_mode: u32,
     has_own_group: bool,
     /// Whether the programs of `shadow` are there.
     has_programs: bool,
@@ -26,7 +28,7 @@ impl Found {
         let mut groups: Vec<GroupLine> =
             seen.lines("groups").filter_map(GroupLine::parse).collect();
         for name in wanted.groups.iter().flatten().chain(&wanted.group) {
-            let line = seen.lines(&format!("wanted {name}")).find_map(GroupLine::parse);
+            let line = seen.lines(&format!("group {name}")).find_map(GroupLine::parse);
             match line {
                 Some(group) if !groups.contains(&group) => groups.push(group),
                 Some(_) => {}
@@ -39,11 +41,12 @@ impl Found {
             user: seen.lines("account").find_map(UserLine::parse),
             groups,
             shadow: shadow.map(|line| line.split(':').map(str::to_owned).collect()),
-            locked: seen.has("locked"),
-            same_password: seen.has("same password"),
-            has_home: seen.has("home is there"),
-            has_own_group: seen.text("own group").is_some(),
-            has_programs: seen.has("program useradd"),
+            locked: seen.text("locks").is_some(),
+            same_password: seen.said("same password").is_some(),
+            has_home: seen.said("home").is_some(),
+            home_mode: home_mode(seen),
+            has_own_group: seen.text(&format!("group {}", wanted.name)).is_some(),
+            has_programs: seen.has_program("useradd"),
         })
     }
 
@@ -57,6 +60,16 @@ impl Found {
         let field = self.shadow.as_ref().and_then(|fields| fields.get(index));
         field.and_then(|text| text.parse().ok()).unwrap_or(-1)
     }
+}
+
+/// The mode that `/etc/login.defs` gives a new home directory. The last line with a name counts.
+fn home_mode(seen: &Seen) -> u32 {
+    let octal = |name: &str| {
+        seen.raw("/etc/login.defs")?.lines().rev().find_map(|line| {
+            u32::from_str_radix(line.strip_prefix(name)?.split_whitespace().next()?, 8).ok()
+        })
+    };
+    octal("HOME_MODE").unwrap_or(0o777 & !octal("UMASK").unwrap_or(0o022))
 }
 
 /// Commands in order, the account's name quoted.
@@ -75,7 +88,14 @@ pub(super) fn commands(wanted: &WantedUser, found: &Found) -> Result<Vec<String>
             commands.extend(days(wanted, Some(found), &name));
             if wanted.create_home && !found.has_home {
                 let home = wanted.home.as_ref().unwrap_or(&user.home);
-                commands.push(format!("make_home {}", quote(home)));
+                let group = wanted.group.as_ref().and_then(|name| found.group(name));
+                let (uid, gid) =
+                    (wanted.uid.unwrap_or(user.id), group.map_or(user.group, |it| it.id));
+                commands.push(format!(
+                    "make_home {} {uid}:{gid} {:04o}",
+                    quote(home),
+                    found.home_mode
+                ));
             }
             commands
         }

@@ -1,44 +1,20 @@
-# Inspects an account. Reads the desired password hash, without its lock prefix, from standard input, and prints neither
-# that hash nor the current one. Inputs: name, groups (separated by spaces), home, and the functions of
-# `account_lines.sh`.
+# Inspects an account. Reads the desired password hash, without its lock prefix, from standard input. The comparison is
+# made here so that no hash leaves the host. Inputs: name, home, and the functions of `survey.sh` and `account_lines.sh`.
 # shellcheck disable=SC2154
 
 IFS= read -r wanted_hash || :
-programs useradd
-record account
-account=$(entry passwd "$name")
-printf '%s\n' "$account"
-record groups
-table group
-record 'wanted groups'
-for group in $groups; do
-    record "wanted $group"
-    entry group "$group"
-done
-record 'own group'
-entry group "$name"
-
-if [ -n "$account" ] && [ -r /etc/shadow ]; then
-    while IFS= read -r line; do
-        case $line in
-        "$name":*)
-            rest=${line#*:}
-            hash=${rest%%:*}
-            record shadow
-            printf '%s\n' "${rest#*:}"
-            case $hash in '!'*) record locked ;; esac
-            while :; do
-                case $hash in '!'*) hash=${hash#!} ;; *) break ;; esac
-            done
-            if [ "$hash" = "$wanted_hash" ]; then record 'same password'; fi
-            ;;
-        esac
+account=$(entries passwd "$name")
+run account printf '%s\n' "$account"
+if [ -r /etc/shadow ]; then
+    while IFS=: read -r login hash days; do
+        [ "$login" = "$name" ] || continue
+        locks=${hash%%[!!]*}
+        run shadow printf '%s\n' "$days"
+        run locks printf '%s\n' "$locks"
+        run 'same password' test "${hash#"$locks"}" = "$wanted_hash"
     done </etc/shadow
 fi
 
-if [ -z "$home" ]; then
-    rest=${account%:*}
-    home=${rest##*:}
-fi
-if [ -n "$home" ] && [ -e "$home" ]; then record 'home is there'; fi
-exit 0
+account=${account%:*}
+run home test -e "${home:-${account##*:}}"
+[ "$code" = 0 ] || files /etc/login.defs

@@ -9,6 +9,7 @@ mod wanted;
 use super::account_lines::{FUNCTIONS, UserLine};
 use super::host_script::HostScript;
 use super::seen::Seen;
+use super::survey::{RECORDS, SYSTEM_PATH, Survey};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use commands::{Found, commands};
@@ -32,13 +33,7 @@ impl Module for User {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let wanted = WantedUser::read(args)?;
-        let groups: Vec<&str> =
-            wanted.groups.iter().flatten().chain(&wanted.group).map(String::as_str).collect();
-        let look = wanted
-            .script()
-            .set("groups", &groups.join(" "))
-            .set("home", wanted.home.as_deref().unwrap_or_default())
-            .then(include_str!("look.sh"));
+        let look = wanted.survey().script();
         let stdin = Input::Bytes(format!("{}\n", wanted.bare_password()).into());
         let output =
             look.run_with(context, "inspecting an account", "getent passwd", stdin).await?;
@@ -63,8 +58,29 @@ impl Module for User {
 }
 
 impl WantedUser {
+    /// Requests the account, and the groups that it has or is to have.
+    fn survey(&self) -> Survey {
+        let survey = Survey::new()
+            .set("name", &self.name)
+            .set("home", self.home.as_deref().unwrap_or_default())
+            .then(FUNCTIONS)
+            .then(include_str!("look.sh"))
+            .programs(["useradd"])
+            .run_named("groups", "entries group");
+        let groups = self.groups.iter().flatten().chain(&self.group).chain([&self.name]);
+        groups.fold(survey, |survey, name| {
+            survey.run_named(&format!("group {name}"), &format!("entries group {}", quote(name)))
+        })
+    }
+
+    /// The start of a script that changes the account.
     fn script(&self) -> HostScript {
-        HostScript::default().set("name", &self.name).then(FUNCTIONS)
+        let skeleton = self.skeleton.as_deref().filter(|path| !path.is_empty());
+        HostScript::default()
+            .set("name", &self.name)
+            .set("skeleton", skeleton.unwrap_or("/etc/skel"))
+            .then(SYSTEM_PATH)
+            .then(include_str!("act.sh"))
     }
 
     /// Does it, and gives the account as it is then.
@@ -80,10 +96,9 @@ impl WantedUser {
         };
         let script = self
             .script()
-            .set("skeleton", self.skeleton.as_deref().unwrap_or_default())
-            .then(include_str!("act.sh"))
+            .then(FUNCTIONS)
             .then(&format!("{} || exit", commands.join(" &&\n")))
-            .then("entry passwd \"$name\" || :");
+            .then("entries passwd \"$name\" || :");
         let essence = commands.join("; ");
         let stdin = Input::Bytes(hash.into());
         let output = script.run_with(context, "changing an account", &essence, stdin).await?;
@@ -156,7 +171,8 @@ impl WantedUser {
             || "\"ansible-generated on $(uname -n)\"".to_owned(),
             |comment| quote(comment),
         );
-        let make = format!("make_key {path} -t {} {bits}-C {comment}", quote(&key.kind));
+        let owner = format!("{}:{}", user.id, user.group);
+        let make = format!("make_key {path} {owner} -t {} {bits}-C {comment}", quote(&key.kind));
         let force = if self.force { "" } else { "[ -e \"$key\" ] || [ -e \"$key.pub\" ] || " };
         let act = if context.check {
             format!("{force}record made")
@@ -166,7 +182,7 @@ impl WantedUser {
         let script = self
             .script()
             .set("key", &file)
-            .then(include_str!("act.sh"))
+            .then(RECORDS)
             .then(&act)
             .then("record print; ssh-keygen -l -f \"$key\" 2>&1\nrecord public; cat \"$key.pub\"")
             .then("exit 0");
