@@ -2,7 +2,10 @@
 
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};
-use super::look::{self, Entry, Look};
+use super::host_script::HostScript;
+use super::look::{self, Look};
+use super::seen::Seen;
+use super::survey::Survey;
 use super::write::with_entry;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths, source};
 use async_trait::async_trait;
@@ -53,35 +56,36 @@ impl Module for Unarchive {
             }
         }
         let stdin = job.local.clone().map_or(Input::Empty, Input::from);
-        let command = context.command(job.script(context.check)).stdin(stdin);
+        let command = context.command(job.script(context.check).text()).stdin(stdin);
         let output = context.connection.run(command).await?;
-        let said = Said::read(&output);
-        if let Some(failed) = job.failure(context, &output, &said)? {
+        let seen = Seen::parse(&output.stdout_text());
+        if let Some(failed) = job.failure(context, &output, &seen)? {
             return Ok(failed);
         }
-        if said.is("unsure") {
+        if !seen.has("differences") {
             let msg = "remote module (ansible.legacy.unarchive) does not support check mode when using gtar";
             return Ok(Outcome { skipped: true, ..Outcome::ok(msg) });
         }
-        let mut changed = said.is("changed");
-        let paths = job.places(&said.files);
+        let (files, differences) = (files(&seen), seen.text("differences"));
+        let paths = job.places(&files);
         let adjusted = if context.check { false } else { job.adjust(context, &paths).await? };
-        changed |= adjusted;
+        let changed = differences.is_some() || adjusted;
         let msg = if changed { format!("`{}` -> `{}`", job.src, job.dest) } else { String::new() };
         let mut outcome = Outcome { changed, ..Outcome::ok(msg) };
         if context.diff {
-            outcome.diff = said.differences.join("\n");
+            differences.unwrap_or_default().clone_into(&mut outcome.diff);
         }
-        outcome = outcome.with("handler", said.handler.clone());
+        outcome = outcome.with("handler", seen.text("handler").unwrap_or_default());
         if job.list {
-            outcome = outcome.with("files", said.files.clone());
+            outcome = outcome.with("files", files);
         }
-        if said.is("changed") && !context.check {
+        if differences.is_some() && !context.check {
             let result =
-                json!({"cmd": job.command(&said), "rc": 0, "out": "", "err": output.stderr_text()});
+                json!({"cmd": job.command(&seen), "rc": 0, "out": "", "err": output.stderr_text()});
             outcome = outcome.with("extract_results", result);
         }
-        Ok(with_entry(outcome, said.entry.as_ref()).with("dest", job.dest).with("src", job.src))
+        let entry = look::parse(&mut seen.lines("dest")).and_then(|dest| dest.entry);
+        Ok(with_entry(outcome, entry.as_ref()).with("dest", job.dest).with("src", job.src))
     }
 }
 
@@ -129,19 +133,8 @@ impl Job {
         })
     }
 
-    fn script(&self, check: bool) -> String {
+    fn script(&self, check: bool) -> HostScript {
         let flag = |on: bool| if on { "1" } else { "" };
-        let archive = if self.local.is_some() { "" } else { self.src.as_str() };
-        let settings = [
-            ("dest", self.dest.as_str()),
-            ("archive", archive),
-            ("check", flag(check)),
-            ("newer", flag(self.keep_newer)),
-            ("owner", flag(self.wanted.owner.is_some())),
-            ("group", flag(self.wanted.group.is_some())),
-            ("mode", flag(self.wanted.mode.is_some())),
-        ];
-        let settings = settings.map(|(name, value)| format!("{name}={}\n", quote(value))).concat();
         let words = |words: &[String]| {
             words.iter().flat_map(|word| [" ".to_owned(), quote(word)]).collect::<String>()
         };
@@ -168,16 +161,27 @@ impl Job {
             words(&self.options),
             words(&self.include),
         );
-        let look = look::script(&self.dest, Look::default());
-        format!("{settings}{functions}{}echo '{MARK}dest'\n{look}", include_str!("unpack.sh"))
+        Survey::new()
+            .set("dest", &self.dest)
+            .set("archive", if self.local.is_some() { "" } else { &self.src })
+            .set("check", flag(check))
+            .set("newer", flag(self.keep_newer))
+            .set("owner", flag(self.wanted.owner.is_some()))
+            .set("group", flag(self.wanted.group.is_some()))
+            .set("mode", flag(self.wanted.mode.is_some()))
+            .then(&functions)
+            .then(include_str!("unpack.sh"))
+            .then("record dest")
+            .then(&look::script(&self.dest, Look::default()))
+            .script()
     }
 
     /// The command that unpacked it, for the result.
-    fn command(&self, said: &Said) -> Vec<String> {
-        let mut words = vec![said.program.clone()];
+    fn command(&self, seen: &Seen) -> Vec<String> {
+        let mut words = vec![seen.text("program").unwrap_or_default().to_owned()];
         let fixed =
             |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>();
-        if said.handler == "ZipArchive" {
+        if seen.text("handler") == Some("ZipArchive") {
             words.extend(fixed(&[if self.keep_newer { "-u" } else { "-o" }]));
             words.extend(self.options.iter().chain([&self.src]).chain(&self.include).cloned());
             if !self.exclude.is_empty() {
@@ -188,7 +192,7 @@ impl Job {
             return words;
         }
         words.extend(fixed(&["--extract", "-C", &self.dest]));
-        words.extend((!said.zip.is_empty()).then(|| said.zip.clone()));
+        words.extend(seen.text("zip").map(str::to_owned));
         if !self.options.is_empty() {
             words.push("--show-transformed-names".to_owned());
             words.extend(self.options.iter().cloned());
@@ -209,7 +213,7 @@ impl Job {
         &self,
         context: &Context,
         output: &Output,
-        said: &Said,
+        seen: &Seen,
     ) -> Result<Option<Outcome>, ModuleError> {
         let missing = |program: &str| ModuleError::Refused {
             reason: format!("there is no `{program}` on `{}`", context.connection.host()),
@@ -231,11 +235,15 @@ impl Job {
         let why = stderr.trim().lines().last().unwrap_or_default();
         let msg = if why.is_empty() { msg } else { format!("{msg}: {why}") };
         let outcome = Outcome { failed: true, stderr, ..Outcome::ok(msg) };
-        Ok(Some(outcome.with("handler", said.handler.clone()).with("dest", self.dest.clone())))
+        Ok(Some(
+            outcome
+                .with("handler", seen.text("handler").unwrap_or_default())
+                .with("dest", self.dest.clone()),
+        ))
     }
 
     /// Every path that the archive's names mean, and the directories at the top.
-    fn places(&self, files: &[String]) -> Vec<String> {
+    fn places(&self, files: &[&str]) -> Vec<String> {
         let mut places: Vec<String> = Vec::new();
         for file in files {
             let name = file.trim_start_matches('/').trim_start_matches("./").trim_end_matches('/');
@@ -278,46 +286,9 @@ impl Job {
     }
 }
 
-/// Begins a line of the script's own in what is said.
-const MARK: char = '\u{1}';
-
-/// What the script said.
-#[derive(Default)]
-struct Said {
-    handler: String,
-    program: String,
-    /// How `tar` is told of the compression.
-    zip: String,
-    files: Vec<String>,
-    differences: Vec<String>,
-    words: Vec<String>,
-    entry: Option<Entry>,
-}
-
-impl Said {
-    fn read(output: &Output) -> Self {
-        let text = output.stdout_text();
-        let mut said = Self::default();
-        for part in text.split(MARK).skip(1) {
-            let (word, rest) = part.split_once('\n').unwrap_or((part, ""));
-            match word.split_once(' ') {
-                Some(("handler", handler)) => handler.clone_into(&mut said.handler),
-                Some(("program", program)) => program.clone_into(&mut said.program),
-                Some(("zip", zip)) => zip.clone_into(&mut said.zip),
-                _ if word == "files" => said.files = rest.lines().map(str::to_owned).collect(),
-                _ if word == "differences" => {
-                    said.differences = rest.lines().map(str::to_owned).collect();
-                }
-                _ if word == "dest" => {
-                    said.entry = look::parse(&mut rest.lines()).and_then(|seen| seen.entry);
-                }
-                _ => said.words.push(word.to_owned()),
-            }
-        }
-        said
-    }
-
-    fn is(&self, word: &str) -> bool {
-        self.words.iter().any(|one| one == word)
-    }
+/// The names in the archive. Those of a ZIP archive are listed by `find`, which prefixes them.
+fn files(seen: &Seen) -> Vec<&str> {
+    let prefix = if seen.text("handler") == Some("ZipArchive") { "./" } else { "" };
+    let lines = seen.raw("files").unwrap_or_default().lines();
+    lines.map(|line| line.strip_prefix(prefix).unwrap_or(line)).collect()
 }

@@ -1,9 +1,8 @@
 # Unpacks $archive (standard input if that is empty) into $dest, unless all of it is already there. by_tar and by_unzip
 # call those tools with the task's options. $owner, $group and $mode mean that those attributes are set afterwards, so
-# they do not count as differences. Prints its findings on lines that begin with a control character.
+# they do not count as differences. The archive exists only during this script, so the comparison is made here. Needs
+# the functions of `survey.sh`.
 # shellcheck shell=sh disable=SC2154 disable=SC2016
-export LC_ALL=C
-say() { printf "\001%s\n" "$1"; }
 [ -d "$dest" ] || exit 47
 d=$(mktemp -d) || exit
 trap 'rm -rf -- "$d"' EXIT
@@ -15,16 +14,16 @@ fi
 [ -f "$archive" ] || exit 48
 [ -s "$archive" ] || exit 49
 zip=
-case $(head -c 6 "$archive" | od -An -tx1 | tr -d " \n") in
-    504b*) handler=ZipArchive ;;
-    1f8b*) handler=TgzArchive zip=-z ;;
-    425a68*) handler=TarBzipArchive zip=-j ;;
-    fd377a585a00) handler=TarXzArchive zip=-J ;;
-    28b52ffd*) handler=TarZstdArchive zip=--zstd ;;
+case $(od -An -N6 -tx1 "$archive") in
+    ' 50 4b'*) handler=ZipArchive ;;
+    ' 1f 8b'*) handler=TgzArchive zip=-z ;;
+    ' 42 5a 68'*) handler=TarBzipArchive zip=-j ;;
+    ' fd 37 7a 58 5a 00') handler=TarXzArchive zip=-J ;;
+    ' 28 b5 2f fd'*) handler=TarZstdArchive zip=--zstd ;;
     *) handler=TarArchive ;;
 esac
-say "handler $handler"
-say "zip $zip"
+run handler echo $handler
+run zip printf %s "$zip"
 
 # Everything in $d/tree that $dest has not, or has otherwise.
 compare() {
@@ -49,18 +48,16 @@ done' "$dest" {} + > "$d/differences"
 export mode newer
 
 if [ $handler = ZipArchive ]; then
-    program=$(command -v unzip) || exit 50
-    say "program $program"
+    record program
+    command -v unzip || exit 50
     mkdir "$d/tree" && by_unzip -q -o -d "$d/tree" >&2 || exit 1
-    (cd "$d/tree" && find . ! -path . | sed "s,^\./,," ) > "$d/files"
+    record files
+    (cd "$d/tree" && find . ! -path .)
     compare
 else
-    program=$(command -v tar) || exit 51
-    say "program $program"
-    if [ -n "$check" ]; then
-        say unsure
-        exit 0
-    fi
+    record program
+    command -v tar || exit 51
+    [ -z "$check" ] || exit 0
     gnu=
     case $(tar --version 2> /dev/null) in *GNU*) gnu=1 ;; esac
     more=
@@ -68,8 +65,9 @@ else
         [ -n "$gnu" ] || exit 52
         more=--keep-newer-files
     fi
+    record files
     # shellcheck disable=SC2086
-    by_tar -t $zip > "$d/files" || exit 1
+    by_tar -t $zip || exit 1
     if [ -n "$gnu" ]; then
         pattern=": (Mod time differs|Symlink differs|Contents differ|Size differs)$"
         pattern="$pattern|: Warning: Cannot stat: No such file or directory$|: Invalid (owner|group)"
@@ -83,23 +81,16 @@ else
         grep -v ": : Warning: Cannot stat" "$d/said" | grep -E "$pattern" > "$d/differences"
     else
         # shellcheck disable=SC2086
-        mkdir "$d/tree" && by_tar -x -C "$d/tree" $zip || exit 1
+        mkdir "$d/tree" && by_tar -x -C "$d/tree" $zip >&2 || exit 1
         compare
     fi
 fi
-say files
-cat "$d/files"
-say differences
-cat "$d/differences"
-if [ -s "$d/differences" ]; then
-    say changed
-    if [ -z "$check" ]; then
-        if [ $handler = ZipArchive ]; then
-            if [ -n "$newer" ]; then again=-u; else again=-o; fi
-            by_unzip -q $again -o -d "$dest" >&2 || exit 1
-        else
-            # shellcheck disable=SC2086
-            by_tar -x -C "$dest" $zip $more >&2 || exit 1
-        fi
+run differences cat "$d/differences"
+if [ -s "$d/differences" ] && [ -z "$check" ]; then
+    if [ $handler = ZipArchive ]; then
+        by_unzip -q ${newer:+-u} -o -d "$dest" >&2 || exit 1
+    else
+        # shellcheck disable=SC2086
+        by_tar -x -C "$dest" $zip $more >&2 || exit 1
     fi
 fi
