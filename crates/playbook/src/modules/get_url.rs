@@ -2,13 +2,13 @@
 
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};
+use super::download::{self, Download};
 use super::http::{HTTP, Request, Response, masked};
 use super::look::{Entry, Look, Seen, look};
 use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths};
 use async_trait::async_trait;
 use rrecover_base::quote;
-use rrecover_base::url::Url;
 use std::time::Instant;
 
 /// The module.
@@ -57,7 +57,14 @@ impl Module for GetUrl {
         if context.check {
             job.request.switch("head");
         }
-        let response = job.fetch(context, directory).await?;
+        let mut digests = vec!["sha1sum", "md5sum"];
+        digests.extend(job.checksum.as_ref().map(|sum| sum.program));
+        let dest = (job.dest.as_str(), url_name(&job.url));
+        let download = Download::start(context, &job.request, dest, &digests).await?;
+        let response = &download.response;
+        if !arrived(response) {
+            download.discard(context).await?;
+        }
         let finish = |outcome: Outcome| {
             outcome.with("url", masked(&job.url)).with("elapsed", began.elapsed().as_secs())
         };
@@ -65,7 +72,7 @@ impl Module for GetUrl {
             let outcome = Outcome::default().saying(response.message()).with("status_code", 304);
             return Ok(finish(outcome.with("dest", job.dest.clone())));
         }
-        if !arrived(&response) {
+        if !arrived(response) {
             let msg = if response.status == -1 {
                 response.message()
             } else {
@@ -76,8 +83,15 @@ impl Module for GetUrl {
                 outcome.with("status_code", response.status).with("response", response.message());
             return Ok(finish(outcome.with("dest", job.dest.clone())));
         }
-        job.put(context, &response).await.map(finish)
+        job.put(context, &download).await.map(finish)
     }
+}
+
+/// The task's request, which follows redirects.
+fn request(args: &Args) -> Result<Request, ModuleError> {
+    let mut request = Request::read(args, 10)?;
+    request.switch("location");
+    Ok(request)
 }
 
 fn arrived(response: &Response) -> bool {
@@ -96,7 +110,7 @@ struct Job {
 
 impl Job {
     async fn read(context: &Context, args: &Args) -> Result<Self, ModuleError> {
-        let request = Request::read(args, 10)?;
+        let request = request(args)?;
         let tmp = match args.text("tmp_dest")? {
             Some(path) => Some(paths::check("tmp_dest", &paths::expanded(context, &path).await?)?),
             None => None,
@@ -143,84 +157,39 @@ impl Job {
         Ok(with_entry(outcome, entry.as_ref()).with("elapsed", 0))
     }
 
-    /// Makes the request and puts what came.
-    async fn fetch(&self, context: &Context, directory: bool) -> Result<Response, ModuleError> {
-        let sum = self.checksum.as_ref();
-        let name = if directory { url_name(&self.url) } else { String::new() };
-        let values = [
-            ("dest", self.dest.as_str()),
-            ("name", &name),
-            ("check", if context.check { "1" } else { "" }),
-            ("program", sum.map_or("", |sum| sum.program)),
-            ("digest", sum.map_or("", |sum| sum.digest.as_str())),
-            ("backup", if self.backup { "1" } else { "" }),
-            ("private", if self.wanted.mode.is_some() { "1" } else { "" }),
-        ];
-        let values = values.map(|(name, value)| format!("{name}={}\n", quote(value))).concat();
-        self.request.send(context, &format!("{values}{PUT}")).await
-    }
-
-    /// Reads what the host did with the file, and sets its attributes.
-    async fn put(&self, context: &Context, response: &Response) -> Result<Outcome, ModuleError> {
-        let said = String::from_utf8_lossy(&response.rest).into_owned();
-        let mut words = std::collections::BTreeMap::new();
-        for line in said.lines() {
-            if let Some((name, value)) = line.split_once(' ') {
-                words.insert(name, value);
-            }
+    /// Verifies the checksum of a download, and saves it.
+    async fn put(&self, context: &Context, download: &Download) -> Result<Outcome, ModuleError> {
+        let failed =
+            |msg| Outcome { failed: true, ..Outcome::ok(msg) }.with("dest", self.dest.clone());
+        let digest = |program| download.digest(program).filter(|_| !context.check);
+        if let Some(sum) = self.checksum.as_ref().filter(|_| !context.check)
+            && digest(sum.program) != Some(&sum.digest)
+        {
+            download.discard(context).await?;
+            let (url, found) = (masked(&self.url), digest(sum.program).unwrap_or_default());
+            let wanted = &sum.digest;
+            return Ok(failed(format!(
+                "The checksum of {url} did not match {wanted}; it was {found}."
+            )));
         }
-        let word = |name: &str| words.get(name).map(|value| (*value).to_owned());
-        if let Some(found) = word("mismatch") {
-            let wanted = self.checksum.as_ref().map_or("", |sum| sum.digest.as_str());
-            let msg = format!(
-                "The checksum of {} did not match {wanted}; it was {found}.",
-                masked(&self.url)
-            );
-            return Ok(
-                Outcome { failed: true, msg, ..Outcome::default() }.with("dest", self.dest.clone())
-            );
-        }
-        if let Some(why) = word("failed") {
-            let outcome = Outcome { failed: true, msg: why, ..Outcome::default() };
-            return Ok(outcome.with("dest", self.dest.clone()));
-        }
-        let dest = word("dest").unwrap_or_else(|| self.dest.clone());
-        let mut changed = word("changed").is_some();
-        let mut entry = None;
-        if !context.check {
-            let now = look(context, &dest, Look::default()).await?;
-            if let Some(found) = now.entry {
-                let attributes = self.wanted.of_entry(&found, now.umask);
-                entry = Some(found);
-                if entry.as_ref().is_some_and(|found| !attributes.differences(found).is_empty()) {
-                    changed = true;
-                    entry = write::set_attributes(context, &dest, &attributes).await?;
-                }
-            }
-        }
-        let mut outcome = Outcome { changed, ..Outcome::default() }
-            .saying(response.message())
-            .with("dest", dest)
-            .with("status_code", response.status)
-            .with("checksum_src", word("source"))
-            .with("checksum_dest", word("before"))
-            .with("md5sum", word("md5"));
-        if let Some(backup) = word("backup") {
-            outcome = outcome.with("backup_file", backup);
-        }
-        Ok(with_entry(outcome, entry.as_ref()))
+        let Some((outcome, before)) = download.save(context, &self.wanted, self.backup).await?
+        else {
+            return Ok(failed(format!("Destination {} does not exist", download.directory())));
+        };
+        Ok(outcome
+            .saying(download.response.message())
+            .with("dest", download.dest.clone())
+            .with("status_code", download.response.status)
+            .with("checksum_src", digest("sha1sum"))
+            .with("checksum_dest", before)
+            .with("md5sum", digest("md5sum")))
     }
 }
 
 /// The last part of an address's path.
-fn url_name(url: &str) -> String {
-    let path = Url::split(url).rest.split(['?', '#']).next().unwrap_or_default();
-    let name = path.rsplit('/').next();
-    name.filter(|name| !name.is_empty()).unwrap_or("index.html").to_owned()
+fn url_name(url: &str) -> &str {
+    download::url_name(url).unwrap_or("index.html")
 }
-
-/// Puts `$d/body` at `$dest` when it is another file, and says what it did.
-const PUT: &str = include_str!("get_url.sh");
 
 /// What the file must be.
 struct Checksum {
@@ -260,14 +229,14 @@ impl Checksum {
         if self.digest.contains("://") {
             let mut list = args.clone();
             list.0.insert("url".to_owned(), self.digest.clone().into());
-            let response = Request::read(&list, 10)?.send(context, "cat \"$d/body\"\n").await?;
+            let response = request(&list)?.send(context, "cat \"$d/body\"\n").await?;
             if !arrived(&response) {
                 let what = masked(&self.digest);
                 return Err(ModuleError::Failed(format!("`{what}`: {}", response.message())));
             }
             let text = String::from_utf8_lossy(&response.rest).into_owned();
             let name = url_name(url);
-            self.digest = listed(&text, &name).ok_or_else(|| {
+            self.digest = listed(&text, name).ok_or_else(|| {
                 let what = masked(&self.digest);
                 ModuleError::Failed(format!(
                     "Unable to find a checksum for file '{name}' in '{what}'"

@@ -198,7 +198,7 @@ impl Request {
     }
 
     /// Makes the request. The script has the answer's body in `$d/body`; `then` goes on with it and
-    /// what it says is [`Response::rest`]. `$d` is gone afterwards.
+    /// what it says is [`Response::rest`]. `$d` is gone afterwards, unless `then` resets the trap.
     pub(super) async fn send(
         &self,
         context: &Context,
@@ -206,9 +206,11 @@ impl Request {
     ) -> Result<Response, ModuleError> {
         let mut config = self.config.clone();
         config.push_str("silent\nshow-error\n");
-        let newer = match &self.newer_than {
-            Some(path) => format!("[ ! -f {path} ] || set -- -z {path}\n", path = quote(path)),
-            None => String::new(),
+        // For `file:`, curl reports an unmodified file as an empty one.
+        let local = Url::split(&self.url).scheme.eq_ignore_ascii_case("file");
+        let newer = match self.newer_than.as_deref().map(quote) {
+            Some(path) if !local => format!("[ ! -f {path} ] || set -- -z {path}\n"),
+            _ => String::new(),
         };
         let sends = match (&self.body, &self.body_path) {
             (Some(_), _) => "set -- \"$@\" --data-binary \"@$d/sent\"\n".to_owned(),
@@ -221,7 +223,7 @@ impl Request {
         let tmp = self.tmp.as_ref().map(|tmp| format!("export TMPDIR={}\n", quote(tmp)));
         let tmp = tmp.unwrap_or_default();
         let script = format!(
-            "{tmp}mask=$(umask); umask 077\ncommand -v curl >/dev/null 2>&1 || exit {NO_CURL}\n\
+            "{tmp}umask 077\ncommand -v curl >/dev/null 2>&1 || exit {NO_CURL}\n\
              d=$(mktemp -d) || exit\ntrap 'rm -rf -- \"$d\"' EXIT\ntrap 'exit 129' HUP; trap 'exit 143' TERM\n\
              dd bs=1 count={} of=\"$d/config\" 2>/dev/null && cat > \"$d/sent\" || exit\n\
              set --\n{newer}{sends}\

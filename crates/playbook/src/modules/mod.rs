@@ -17,6 +17,7 @@ mod copy;
 mod debug;
 mod delimiters;
 pub mod diff;
+mod download;
 mod edit;
 mod fail;
 mod fetch;

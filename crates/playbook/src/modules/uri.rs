@@ -3,13 +3,11 @@
 use super::args::{joined, wrong};
 use super::attributes::{ATTRIBUTES, WantedAttributes};
 use super::copy::python_json;
+use super::download::Download;
 use super::http::{HTTP, Request, Response, masked};
-use super::look::{Look, look};
-use super::write::{self, with_entry};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter, paths, source};
 use crate::percent::form_encoded;
 use async_trait::async_trait;
-use rrecover_base::quote;
 use rrecover_ssh::Input;
 use serde_json::{Map, Value, json};
 use std::time::Instant;
@@ -69,14 +67,33 @@ impl Module for Uri {
         request.newer_than =
             dest.clone().filter(|_| !args.boolean("force", false).unwrap_or(false));
         let began = Instant::now();
-        let response = request.send(context, &keep(args, dest.as_deref(), &wanted)).await?;
-        let elapsed = began.elapsed().as_secs();
         let content = args.boolean("return_content", false)?;
-        let mut outcome = answer(&request, &response, &wanted, content);
-        if let Some(dest) = dest.filter(|_| !outcome.failed && response.status != 304) {
-            outcome = saved(context, args, outcome, &response, &dest).await?;
+        let Some(dest) = dest else {
+            let response = request.send(context, "cat \"$d/body\"\n").await?;
+            let outcome = answer(&request, &response, &wanted, content);
+            return Ok(outcome.with("elapsed", began.elapsed().as_secs()));
+        };
+        let attributes = WantedAttributes::read(args)?;
+        let mut download = Download::start(context, &request, (&dest, "index.html"), &[]).await?;
+        let (status, elapsed) = (download.response.status, began.elapsed().as_secs());
+        if content || !wanted.contains(&status) {
+            download.read(context).await?;
         }
-        Ok(outcome.with("elapsed", elapsed))
+        let mut outcome =
+            answer(&request, &download.response, &wanted, content).with("elapsed", elapsed);
+        if outcome.failed || matches!(status, 304 | -1) {
+            download.discard(context).await?;
+            return Ok(outcome);
+        }
+        if let Some((saved, _)) = download.save(context, &attributes, false).await? {
+            // As in Ansible a body that is kept is a change, whatever was there.
+            outcome.changed = true;
+            outcome.values.extend(saved.values);
+        } else {
+            outcome.failed = true;
+            outcome.msg = format!("Destination dir '{}' does not exist", download.directory());
+        }
+        Ok(outcome.with("path", download.dest))
     }
 }
 
@@ -208,19 +225,6 @@ async fn skipped(context: &Context, args: &Args) -> Result<Option<Outcome>, Modu
     Ok(None)
 }
 
-/// The part of the script that says the body, or keeps it at `dest`.
-fn keep(args: &Args, dest: Option<&str>, wanted: &[i64]) -> String {
-    let Some(dest) = dest else { return "cat \"$d/body\"\n".to_owned() };
-    let wanted: Vec<String> = wanted.iter().map(i64::to_string).collect();
-    format!(
-        "dest={} private={}\ncase $(cut -d ' ' -f 1 < \"$d/end\") in 304) exit 0 ;; {}) ;; *) cat \"$d/body\"; exit 0 ;; esac\n{}",
-        quote(dest),
-        if args.0.contains_key("mode") { "1" } else { "" },
-        wanted.join(" | "),
-        include_str!("uri.sh")
-    )
-}
-
 /// What is registered of the answer.
 fn answer(request: &Request, response: &Response, wanted: &[i64], content: bool) -> Outcome {
     let mut outcome = Outcome::default();
@@ -270,34 +274,6 @@ fn cookies(response: &Response) -> (Map<String, Value>, String) {
         .map(|(name, value)| format!("{name}={}", value.as_str().unwrap_or_default()))
         .collect();
     (cookies.clone(), pairs.join("; "))
-}
-
-/// Reads where the body was kept, and sets its attributes.
-async fn saved(
-    context: &Context,
-    args: &Args,
-    mut outcome: Outcome,
-    response: &Response,
-    dest: &str,
-) -> Result<Outcome, ModuleError> {
-    let said = String::from_utf8_lossy(&response.rest).into_owned();
-    let path = said.lines().find_map(|line| line.strip_prefix("path ")).unwrap_or(dest).to_owned();
-    if let Some(why) = said.lines().find_map(|line| line.strip_prefix("failed ")) {
-        outcome.failed = true;
-        why.clone_into(&mut outcome.msg);
-        return Ok(outcome.with("path", path));
-    }
-    let now = look(context, &path, Look::default()).await?;
-    let mut entry = now.entry.clone();
-    if let Some(found) = &now.entry {
-        let attributes = WantedAttributes::read(args)?.of_entry(found, now.umask);
-        if !attributes.differences(found).is_empty() {
-            entry = write::set_attributes(context, &path, &attributes).await?;
-        }
-    }
-    // As in Ansible a body that is kept is a change, whatever was there.
-    outcome.changed = true;
-    Ok(with_entry(outcome, entry.as_ref()).with("path", path))
 }
 
 #[cfg(test)]

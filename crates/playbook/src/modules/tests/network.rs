@@ -188,6 +188,93 @@ async fn uri_sends_and_tells_what_came_back() {
     assert!(bench.run("uri", json!({"url": url})).await.unwrap().skipped);
 }
 
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn a_failed_download_leaves_the_destination_alone() {
+    let mut bench = Bench::new();
+    bench.context.environment = vec![("TMPDIR".to_owned(), bench.host(""))];
+    let dest = bench.host("file");
+    std::fs::write(&dest, "kept\n").unwrap();
+    let before = bench.picture();
+    let truncated = "HTTP/1.1 200 OK\r\nContent-Length: 9\r\nConnection: close\r\n\r\nhalf";
+    let missing = "HTTP/1.1 404 Not Found\r\nContent-Length: 2\r\nConnection: close\r\n\r\nno";
+    for module in ["get_url", "uri"] {
+        for answer in ["", truncated, missing] {
+            let (url, _asked) = serve(vec![answer.to_owned()]);
+            let outcome = bench.run(module, json!({"url": url, "dest": dest})).await.unwrap();
+            assert!(outcome.failed, "{module}, {answer:?}: {outcome:?}");
+            assert_eq!(bench.picture(), before, "{module}, {answer:?}");
+        }
+    }
+}
+
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn a_download_that_cannot_be_saved_is_an_error() {
+    let mut bench = Bench::new();
+    bench.stub("mv", "echo 'no space left' >&2; exit 1").await;
+    for module in ["get_url", "uri"] {
+        let (url, _asked) = serve(vec![ok("", "one\n")]);
+        let task = json!({"url": url, "dest": bench.host("file")});
+        let error = bench.run(module, task).await.unwrap_err().to_string();
+        assert!(error.contains("no space left"), "{error}");
+        assert!(bench.picture().is_empty());
+    }
+}
+
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn get_url_of_a_local_file_keeps_its_copy() {
+    let bench = Bench::new();
+    let url = format!("file://{}", bench.local("source", "one\n"));
+    let task = json!({"url": url, "dest": bench.host("file")});
+    for changed in [true, false] {
+        assert_eq!(bench.run("get_url", task.clone()).await.unwrap().changed, changed);
+        assert_eq!(std::fs::read_to_string(bench.host("file")).unwrap(), "one\n");
+    }
+}
+
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn uri_returns_the_content_that_it_saves() {
+    let bench = Bench::new();
+    let (url, _asked) = serve(vec![ok("", "one\n")]);
+    let task = json!({"url": url, "dest": bench.host("file"), "return_content": true});
+    assert_eq!(bench.run("uri", task).await.unwrap().values["content"], "one\n");
+    assert_eq!(std::fs::read_to_string(bench.host("file")).unwrap(), "one\n");
+}
+
+#[cfg(feature = "test-hosts")]
+#[tokio::test]
+async fn a_download_into_a_directory_is_named_by_the_response() {
+    let mut bench = Bench::new();
+    let moved =
+        "HTTP/1.1 302 Found\r\nLocation: /b?c\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
+    let named = ok("Content-Disposition: attachment; filename=\"../x y\"; size=1\r\n", "1");
+    for (module, path) in [("get_url", "dest"), ("uri", "path")] {
+        for (answers, name, content) in [
+            (vec![named.clone()], "x y", "1"),
+            (vec![moved.to_owned(), ok("", "2")], "b", "2"),
+            (vec![ok("", "")], "index.html", ""),
+        ] {
+            let (url, _asked) = serve(answers);
+            let task = json!({"url": url, "dest": bench.host("")});
+            assert_eq!(bench.run(module, task).await.unwrap().values[path], bench.host(name));
+            assert_eq!(std::fs::read_to_string(bench.host(name)).unwrap(), content);
+            std::fs::remove_file(bench.host(name)).unwrap();
+        }
+        let (url, _asked) = serve(vec![ok("", "1")]);
+        let task = json!({"url": url, "dest": bench.host("none/file")});
+        let outcome = bench.run(module, task).await.unwrap();
+        assert!(outcome.failed && outcome.msg.contains("does not exist"), "{outcome:?}");
+    }
+    bench.context.check = true;
+    let (url, _asked) = serve(vec![named]);
+    let outcome = bench.run("get_url", json!({"url": url, "dest": bench.host("")})).await.unwrap();
+    assert!(outcome.changed && outcome.values["dest"] == bench.host("x y"), "{outcome:?}");
+    assert!(bench.picture().is_empty());
+}
+
 /// Packs `a/f` and `a/sub/g` with a program of this machine.
 fn packed(bench: &Bench, name: &str, program: &str, args: &[&str]) -> String {
     let base = bench.directory.path().join("local");
