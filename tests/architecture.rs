@@ -43,6 +43,7 @@ const REGISTRIES: &[&str] = &[
     "crates/state/src/detect.rs",
     "crates/state/src/distribution/mod.rs",
     "crates/state/src/distribution/registry.rs",
+    "crates/probe/src/distributions/mod.rs",
     "crates/shell/src/registry.rs",
     "crates/state/src/distribution/support",
     "crates/recovery/src/catalog/variables.yml",
@@ -88,7 +89,7 @@ fn state_diagnosis_and_decisions_do_no_io() {
 fn no_distribution_is_named_outside_its_folder() {
     let mut wrong = Vec::new();
     for (file, number, line) in product_lines() {
-        let has = |name: &str| file.iter().any(|part| part == name);
+        let has = |name: &str| file.with_extension("").iter().any(|part| part == name);
         if REGISTRIES.iter().any(|place| file.starts_with(place))
             || line.starts_with("- import_playbook:")
         {
@@ -115,6 +116,7 @@ fn paths_and_ports_come_from_the_layout() {
     let places = [
         "crates/lab",
         "crates/state/src/distribution",
+        "crates/probe/src/distributions",
         "crates/shell/src/preamble.sh",
         "crates/recovery/src/catalog/variables.yml",
         "crates/steps/src/rke1",

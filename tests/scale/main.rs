@@ -9,6 +9,7 @@ mod fleet;
 mod server;
 
 use fleet::{Fleet, TASKS};
+use rrecover_testing::virtual_host::VirtualHost;
 use serde_json::json;
 use server::kind;
 use std::sync::Arc;
@@ -114,13 +115,24 @@ async fn each_of_many_nodes_is_diagnosed() {
         json!({"metadata": {"name": host}, "status": {"conditions": [{"type": "Ready", "status": ready}]}})
     };
     let nodes = json!({"items": hosts.iter().map(node).collect::<Vec<_>>()});
-    let api = format!("== api\n|0\n|[+]ping ok\n== objects /api/v1/nodes?pretty=true\n|{nodes}\n");
-    let answer = move |host: &str| {
-        let api = if host == "healthy0" { &api } else { "" };
-        format!(
-            "== user\n|0\n== units\n|Id=kubelet.service\n|LoadState=loaded\n|ActiveState=active\n\
-             == public /etc/kubernetes/kubelet.conf\n|server: https://localhost:6443\n{api}== end\n"
-        )
+    let api = format!("[+]ping ok\n<end> 200\n{{}}\n<end> 200\n{nodes}\n<end> 200");
+    let answer = move |host: &str, script: &str| {
+        let mut node = VirtualHost::default()
+            .unit("kubelet", "ActiveState=active")
+            .file("/etc/kubernetes/kubelet.conf", "server: https://localhost:6443");
+        if host == "healthy0" {
+            let identity = "certificate-authority: a\nclient-certificate: b\nclient-key: c";
+            let files = [
+                "/etc/kubernetes/manifests/kube-apiserver.old",
+                "/usr/local/bin/kubectl",
+                "/usr/local/bin/curl",
+            ];
+            node = files
+                .iter()
+                .fold(node, |node, path| node.file(path, ""))
+                .file("/etc/kubernetes/admin.conf", identity);
+        }
+        node.answer(script, |line| line.contains("/readyz").then(|| api.clone()))
     };
     let ran = Fleet::new(&hosts, Some(Arc::new(answer))).await.run(&["diagnose"]).await;
     assert!(

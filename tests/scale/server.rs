@@ -14,7 +14,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpListener;
 
 /// What a host prints, in the place of running any script.
-pub(crate) type Answer = Arc<dyn Fn(&str) -> String + Send + Sync>;
+pub(crate) type Answer = Arc<dyn Fn(&str, &str) -> String + Send + Sync>;
 
 #[derive(Clone)]
 struct Server {
@@ -68,13 +68,26 @@ impl Server {
     async fn run(&self, command: &str) -> (Vec<u8>, Vec<u8>, u32) {
         if let Some(answer) = &self.answer {
             let mark = mark(command);
-            return (format!("{mark}{}", answer(&self.name)).into(), mark.into(), 0);
+            let said = if command.contains("with_paths") {
+                answer(&self.name, &script(command))
+            } else {
+                String::new()
+            };
+            return (format!("{mark}{said}").into(), mark.into(), 0);
         }
         let mut shell = tokio::process::Command::new("sh");
         shell.args(["-c", command]).env("SHELL", "/bin/sh").stdin(Stdio::null());
         let ran = shell.output().await.unwrap();
         (ran.stdout, ran.stderr, u32::try_from(ran.status.code().unwrap_or(255)).unwrap())
     }
+}
+
+/// The script in a command for a login shell of unknown kind, which has special characters in octal.
+fn script(command: &str) -> String {
+    let last_word = |code: &str| rrecover_testing::virtual_host::lines(code)[0].pop().unwrap();
+    let decode =
+        |text: String, it: &u8| text.replace(&format!("\\0{it:03o}"), &char::from(*it).to_string());
+    last_word(&b"\n\r!'\\".iter().fold(last_word(command), decode))
 }
 
 /// What a command prints first.

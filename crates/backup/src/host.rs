@@ -60,7 +60,6 @@ impl Host {
         let (node_files, server_files, search) = self.inspect(&kube, "files", start).await?;
         let settings = variables(&[
             ("cert_dir", &etcd.cert_dir),
-            ("unit", &etcd.unit),
             ("etcd_cert_dir", &layout.cert_dir),
             ("env_file", &etcd.env_file),
             ("etcd_files", &etcd_files.join(" ")),
@@ -69,7 +68,7 @@ impl Host {
         ]);
         let script = rrecover_shell::for_kubernetes(&kube)
             + &settings
-            + &probe::server_layout()
+            + &self.server_layout(etcd).await?.variables()
             + &adapt::backup()
             + include_str!("host_files.sh");
         let links = self.run(Command::new(format!("{script}usual | links"))).await?.stdout_text();
@@ -164,8 +163,7 @@ impl Host {
         let parts = self.inspect(kube, "programs", |host| host.with_origins(parts(host))).await?;
         let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
         let script = rrecover_shell::for_kubernetes(kube)
-            + &variables(&[("unit", &etcd.unit)])
-            + &probe::server_layout()
+            + &self.server_layout(etcd).await?.variables()
             + &programs_script(&parts, binaries.map(String::as_str));
         self.send(script, into).await
     }
@@ -193,6 +191,12 @@ impl Host {
     pub(super) async fn layout(&self, declared: &EtcdPaths) -> Result<Layout, String> {
         let layout = probe::layout(&*self.connection, self.run_as.clone(), declared).await;
         layout.map_err(|error| error.to_string())
+    }
+
+    /// The layout of the server that runs etcd; empty if there is none.
+    async fn server_layout(&self, etcd: &EtcdPaths) -> Result<probe::ServerLayout, String> {
+        let found = probe::server_layout(&*self.connection, self.run_as.clone(), &etcd.unit).await;
+        found.map_err(|error| error.to_string())
     }
 
     /// The layout of Kubernetes, starting from the inventory's paths.

@@ -2,14 +2,13 @@
 # Defines `usual`, which lists this host's etcd and Kubernetes files, and `archive`, which writes these and the paths on
 # standard input to standard output as one tar, with their owners, modes, ACLs and SELinux contexts. Missing files are
 # skipped. The caller defines adapt_backup, in which distributions add to `files`. Variables:
-#   cert_dir env_file unit      from the inventory; and those of the layout
+#   cert_dir env_file           from the inventory; and those of the layout
 #   etcd_cert_dir etcd_files    from etcd's configuration
 #   node_files server_files     more patterns; the latter count only where a server runs the control plane
 : inputs "${cert_dir-} ${config_dir-} ${env_file-} ${etcd_cert_dir-} ${etcd_files-} ${kube_cert_dir-} ${kubeadm_files-}"
-: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${node_files-} ${server_files-} ${server_root-} ${unit-}"
+: inputs "${kubelet_cert_dir-} ${kubelet_config_dir-} ${manifest_dir-} ${node_files-} ${server_files-} ${server_root-}"
 
 files='' temporary=''
-locate_server "$unit"
 adapt_backup
 usual() {
 	for path in "$config_dir" "$manifest_dir" "$kube_cert_dir" "$cert_dir" "$etcd_cert_dir" "$env_file" \

@@ -3,12 +3,11 @@
 # up offline. Host-specific files are saved by host_files.sh. The caller defines `adapt_backup`, in which
 # distributions add to `binaries`, and to the directories of `archives`. The list `parts` and the `optional` files go
 # into the directory `saved_parts`, and the `paths` keep their places.
-: inputs "${optional-} ${parts-} ${paths-} ${saved_parts-} ${unit-}"
+: inputs "${optional-} ${parts-} ${paths-} ${saved_parts-}"
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too
 binaries='etcd etcdctl etcdutl' files='' archives=''
 other_binaries() { :; }
-locate_server "$unit"
 adapt_backup
 
 paths() {

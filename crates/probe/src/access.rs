@@ -1,9 +1,10 @@
 //! Queries etcd members from a host: through an SSH tunnel, or with etcdctl if tunnels are forbidden.
 
-use super::credentials::Credentials;
 use super::error::AccessError;
 use super::tunnel::{self, Questions};
-use super::{ProbeLimits, etcdctl, host, peer, peer_trust};
+use super::{ProbeLimits, host, local, peer, peer_trust};
+use crate::host_tools::HostTools;
+use crate::member::credentials::Credentials;
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_base::quote;
@@ -61,15 +62,15 @@ impl EtcdAccess {
             api_servers: Vec::new(),
         };
         let limits = ProbeLimits { host: deadline, total: deadline, ..ProbeLimits::default() };
-        let look =
-            host::look(&*connection, run_as.clone(), &target, &limits).await.map_err(|error| {
-                match error {
+        let (look, _) =
+            Box::pin(local::read((&*connection, run_as.clone()), &target, None, &limits, || ()))
+                .await
+                .map_err(|error| match error {
                     host::LookError::Transport(error) => AccessError::Transport(error),
                     error => {
                         AccessError::Refused { url: name.to_owned(), reason: error.to_string() }
                     }
-                }
-            })?;
+                })?;
         Ok(Self::new(connection, run_as, paths, &look).deadline(deadline))
     }
 
@@ -82,7 +83,10 @@ impl EtcdAccess {
         Self {
             connection,
             run_as,
-            programs: look.programs.clone().unwrap_or_else(|| paths.bin_dir.clone()),
+            programs: Some(&look.programs)
+                .filter(|it| !it.is_empty())
+                .unwrap_or(&paths.bin_dir)
+                .clone(),
             credentials: look.credentials.clone(),
             peer_credentials: look.peer_credentials.clone(),
             root: Arc::default(),
@@ -166,14 +170,8 @@ impl EtcdAccess {
             .map(|answer| answer.unwrap_or_else(|error| peer_trust::not_checked(&error)));
         let mut answers: IndexMap<_, _> = urls.iter().cloned().zip(answers).collect();
         if let (Some(own), false) = (own, again.is_empty()) {
-            let run_as = self.run_as.clone();
-            let second = peer_trust::ask_with_programs(
-                &*self.connection,
-                run_as,
-                &again,
-                own,
-                self.deadline,
-            );
+            let tools = HostTools { credentials: Some(own), ..self.etcdctl(self.deadline) };
+            let second = peer_trust::ask_with_programs(&tools, &again);
             answers.extend(again.iter().cloned().zip(second.await));
         }
         for answer in answers.values_mut() {
@@ -230,8 +228,8 @@ impl EtcdAccess {
         answers
     }
 
-    pub(super) fn etcdctl(&self, deadline: Duration) -> etcdctl::Tool<'_> {
-        etcdctl::Tool {
+    pub(super) fn etcdctl(&self, deadline: Duration) -> HostTools<'_> {
+        HostTools {
             connection: &*self.connection,
             run_as: self.run_as.clone(),
             bin_dir: &self.programs,

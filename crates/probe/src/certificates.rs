@@ -1,7 +1,8 @@
 //! Finds and parses the certificates on a host, for the probe and for the `kube_certificates` step.
 
-use crate::collector::{Answers, Asked, Collector, all};
+use crate::collector::{Answers, Asked, Collector, Run, all};
 use crate::files::decoded;
+use crate::node::binaries;
 use crate::node::processes::Clock;
 use crate::{LookError, ProbeLimits};
 use indexmap::IndexMap;
@@ -10,13 +11,16 @@ use rrecover_state::kube::adapt::is_authority;
 use rrecover_state::kube::kubeconfig;
 use rrecover_state::kube::status::Certificate;
 use rrecover_state::layout::KubeLayout;
-use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
+use rustls_pki_types::{CertificateDer, SubjectPublicKeyInfoDer};
 use sha2::{Digest as _, Sha256};
 use std::collections::HashSet;
 use x509_cert::Certificate as X509;
 use x509_cert::der::Decode as _;
+use x509_cert::der::oid::db::rfc5280::ID_KP_CLIENT_AUTH;
+use x509_cert::ext::pkix::ExtendedKeyUsage;
 use x509_cert::name::Name;
+use x509_cert::spki::SubjectPublicKeyInfoOwned;
 
 /// Says where a host's certificates are.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -127,6 +131,40 @@ fn in_kubeconfigs(host: &Answers, pattern: &str) -> Asked<Vec<Certificate>> {
         );
     }
     Ok(found)
+}
+
+/// Parses each certificate in `pem`.
+fn parsed(pem: &str) -> impl Iterator<Item = X509> {
+    CertificateDer::pem_slice_iter(pem.as_bytes()).filter_map(|it| X509::from_der(&it.ok()?).ok())
+}
+
+/// Whether the first certificate in `pem` lists its usages, and client authentication is not among them.
+pub(crate) fn forbids_clients(pem: &str) -> bool {
+    let usages = parsed(pem)
+        .next()
+        .and_then(|it| it.tbs_certificate().get_extension::<ExtendedKeyUsage>().ok()?);
+    usages.is_some_and(|(_, it)| !it.0.contains(&ID_KP_CLIENT_AUTH))
+}
+
+/// Whether the private key at the path `key`, which stays on the host, is that of a certificate in one of these files.
+/// Without openssl, nothing is checked or signed on the host, and any key that exists counts.
+pub(crate) fn is_key_of(host: &Answers, key: &str, files: &[&str]) -> Asked<bool> {
+    let (texts, exists) =
+        (all(files.iter().map(|it| host.public_text(it))), host.passes("-e", key));
+    let Some(openssl) = binaries::in_path(host, "openssl")?.filter(|_| exists != Ok(false)) else {
+        return exists;
+    };
+    let public =
+        Run::of(openssl).with(["pkey", "-passin", "pass:", "-pubout", "-in", key]).required();
+    let public = exists.and_then(|_| host.run(public))?.lines.join("\n");
+    let public = SubjectPublicKeyInfoDer::from_pem_slice(public.as_bytes()).ok();
+    let public = public
+        .and_then(|it| SubjectPublicKeyInfoOwned::from_der(&it).ok())
+        .map(|it| it.subject_public_key);
+    let has_it = |it: X509| {
+        Some(&it.tbs_certificate().subject_public_key_info().subject_public_key) == public.as_ref()
+    };
+    Ok(texts?.iter().flatten().any(|text| parsed(text).any(has_it)))
 }
 
 /// Parses the first certificate in `pem`, which is the content of the file at `path`.

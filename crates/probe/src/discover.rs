@@ -1,7 +1,8 @@
 //! Reads from one host what it knows about the members, nodes and load balancers of its cluster.
 
-use super::objects::{each, text};
 use super::{EtcdAccess, ProbeHost, ProbeLimits, host, kube, read_copy};
+use crate::api::objects::{each, text};
+use crate::local;
 use rrecover_base::quote;
 use rrecover_etcd_api::RangeRequest;
 use rrecover_formats::kube_object;
@@ -37,14 +38,15 @@ pub async fn discover(
 ) -> Result<Discovered, host::LookError> {
     let target = &with_server(&*connection, target).await?;
     let (limits, paths) = (ProbeLimits::patient(), target.kube.clone().unwrap_or_default());
-    let (look, kube) = tokio::join!(
-        host::look(&*connection, run_as.clone(), target, &limits),
-        kube::local(&*connection, run_as.clone(), (&paths, &target.paths), &limits)
-    );
-    let (look, mut found) = (look?, Discovered::default());
+    let reader = kube::Kubernetes::new((&paths, &target.paths), &limits, None);
+    let (look, kube) =
+        Box::pin(local::read((&*connection, run_as.clone()), target, Some(reader), &limits, || ()))
+            .await?;
+    let mut found = Discovered::default();
     let (etcd, other) = (&look.etcd, Distribution::recognized(&look.etcd));
-    let kube =
-        kube.map_err(|why| found.gaps.push(format!("Kubernetes was not probed: {why}"))).ok();
+    let kube = kube.and_then(|it| {
+        it.map_err(|why| found.gaps.push(format!("Kubernetes was not probed: {why}"))).ok()
+    });
     found.stacked = etcd.deployment == Some(Deployment::Kubeadm)
         && kube.as_ref().is_none_or(|it| is_stacked(it, etcd));
     let api = kube.as_ref().and_then(|kube| kube.api.as_ref()?.as_ref().ok());

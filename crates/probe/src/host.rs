@@ -1,32 +1,22 @@
-//! Probes etcd on one host: finds etcd's unit and paths (the layout), then runs one script that inspects them.
+//! Combines what the readers find of etcd on one host, before any member has been queried.
 
-use super::collector::Collector;
-use super::crash::{self, ETCD_EXIT};
-use super::credentials::Credentials;
-use super::etcd_files::{EtcdFiles, Inspected};
-use super::layout::configuration;
-use super::sections::{FrameError, Sections};
-use super::{CANDIDATES, ProbeHost, ProbeLimits, log, peer_port, script};
-use crate::etcd_json::snapshot_status;
-use rrecover_base::redact::Secret;
-use rrecover_shell::variables;
-use rrecover_ssh::{Connection, RunAs, TransportError};
+use crate::collector::{Answers, Asked, Collector, FrameError, Pending};
+use crate::member::credentials::{self, Credentials};
+use crate::member::files::{EtcdFiles, Inspected};
+use crate::member::tools::{self, Binaries};
+use crate::member::{self, State, log};
+use crate::node::processes;
+use crate::{layout, peer_port};
+use rrecover_ssh::TransportError;
 use rrecover_state::env_file::EnvFile;
 use rrecover_state::layout::Layout;
-use rrecover_state::paths::Deployment;
+use rrecover_state::paths::EtcdPaths;
 use rrecover_state::status::{
-    DataContent, DataDir, EtcdConfig, EtcdHost, LogFacts, LogSign, PeerFacts, RunMarks,
-    StoredFacts, Tools, Unit, UnsafeSetting,
+    DataContent, DataDir, EtcdConfig, EtcdHost, LogFacts, LogSign, PeerFacts, StoredFacts,
 };
-use rrecover_state::unsafe_settings::{FORCE, NEW, Source, without_force, without_new};
 
-const SCRIPT: &str = include_str!("host.sh");
-/// The probe script for the many hosts that do not run etcd. It reports only the user ID and the time.
-const WITHOUT_ETCD: &str =
-    "date '+== begin%n|%s %N'; echo '== user'; echo \"|$(id -u)\"; date '+== end%n|%s %N'";
-
-/// The result of the probe script `host.sh`, before any member has been queried.
-#[derive(Debug)]
+/// What a host shows of etcd.
+#[derive(Debug, Default)]
 pub(super) struct Look {
     pub(super) etcd: EtcdHost,
     pub(super) clock_offset_ms: Option<i64>,
@@ -34,11 +24,11 @@ pub(super) struct Look {
     pub(super) credentials: Option<Credentials>,
     /// The member's peer certificate, and the CA with which it verifies its peers.
     pub(super) peer_credentials: Option<Credentials>,
-    pub(super) programs: Option<String>,
-    ca_key: Option<String>,
+    /// The directory that is searched first for etcd's binaries; empty if it is not known.
+    pub(super) programs: String,
     /// The configured space quota, in bytes; 0 if unknown.
     pub(super) quota: i64,
-    /// The names of the probe script's sections that timed out.
+    /// The names of the requests that timed out.
     pub(super) unanswered: Vec<String>,
     /// Whether the data directory was inspected. If not, `etcd.data` is meaningless.
     pub(super) data_seen: bool,
@@ -73,188 +63,181 @@ impl From<LookError> for rrecover_playbook::modules::ModuleError {
     }
 }
 
-/// Runs the etcd probe scripts on a host.
-pub(super) async fn look(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    target: &ProbeHost,
-    limits: &ProbeLimits,
-) -> Result<Look, LookError> {
-    let declared = &target.paths;
-    if !target.etcd {
-        let answer = script::run(connection, run_as, WITHOUT_ETCD.to_owned(), limits).await?;
-        let look = read(&answer.text, &declared.data_dir, answer.our_ms, Inspected::default())?;
-        return Ok(Look { unanswered: answer.unanswered, ..look });
-    }
-    // If reading the layout times out, the member can still be queried with the inventory's values.
-    let (layout, mut late) = match configuration(connection, run_as.clone(), declared, limits).await
-    {
-        Ok(configuration) => (Layout::of(&configuration, declared), Vec::new()),
-        Err(LookError::Unanswered(late)) => (Layout::declared(declared), late),
-        Err(error) => return Err(error),
-    };
-    let script = [
-        "identifies=yes\n",
-        &script::prelude(limits),
-        &rrecover_shell::for_etcd(&layout, declared, &target.name),
-        &variables(&[("data", &layout.data_dir)]),
-        CANDIDATES,
-        ETCD_EXIT,
-        &super::server_layout(),
-        SCRIPT,
-    ];
-    let mut collector = Collector::new(connection, run_as.clone(), limits, &declared.bin_dir);
-    let expected = EtcdFiles::expected(&layout, declared);
-    let (answer, early) = tokio::join!(
-        script::run(connection, run_as, script.concat(), limits),
-        collector.read(|host| expected.inspect(host))
-    );
-    let answer = answer?;
-    late.extend(answer.unanswered);
-    let sections = Sections::parse(&answer.text)?;
-    let crash = collector.read(|host| crash::read(host, sections.lines("crash"))).await;
-    let crash = in_time(crash, &mut late)?.map(|it| it.error);
-    let files = expected.found(&sections, &layout);
-    let inspected = match early {
-        Ok(_) if sections.get("data").is_some() => collector.read(|host| files.inspect(host)).await,
-        // Without the script's word on the write-ahead log, the data could seem damaged.
-        early => early.map(|it| Inspected { data: None, ..it }),
-    };
-    let inspected = Inspected { crash, ..in_time(inspected, &mut late)? };
-    let mut look = read(&answer.text, &layout.data_dir, answer.our_ms, inspected)?;
-    look.etcd.layout = Some(Box::new(Layout { ca_key: look.ca_key.take(), ..layout }));
-    Ok(Look { unanswered: late, ..look })
+/// What can be read of a member without touching its data directory, whose disk may hang.
+#[derive(Default)]
+struct Service {
+    state: State,
+    running_for: Option<u64>,
+    binaries: Binaries,
+    ca_key: Option<String>,
+    log: LogFacts,
+    /// Whether etcd has crashed in the library that reads its database.
+    has_panicked_in_database: bool,
 }
 
-/// Returns what the collector has read. If it has timed out, adds what was late to `late`, and returns nothing instead.
-fn in_time<T: Default>(read: Result<T, LookError>, late: &mut Vec<String>) -> Result<T, LookError> {
-    match read {
-        Err(LookError::Unanswered(sections)) => late.extend(sections),
-        Err(LookError::Transport(TransportError::Deadline { .. })) => late.push("begin".to_owned()),
-        other => return other,
-    }
-    Ok(T::default())
-}
-
-/// Parses the output of `host.sh`. `our_ms` is this machine's time midway between the first and last output line.
-pub(super) fn read(
-    text: &str,
-    data_dir: &str,
-    our_ms: i64,
-    inspected: Inspected,
-) -> Result<Look, LookError> {
-    let sections = Sections::parse(text)?;
-    let user = sections.lines("user").first().copied().unwrap_or("unknown");
-    if user != "0" {
-        return Err(LookError::NotRoot(user.to_owned()));
-    }
-    let (unit, enabled) = unit(sections.lines("unit"));
-    let settings = sections.text("config").map(|text| EnvFile::parse(&text));
-    let (crash, database_damaged, log_signs) = failure(&sections, inspected.crash);
-    let data_seen = inspected.data.is_some();
-    let data = inspected
-        .data
-        .unwrap_or_else(|| DataDir { path: data_dir.to_owned(), ..DataDir::default() });
-    let data = with_revision(data, &sections);
-    let is_usable = matches!(data.content, DataContent::Present { .. })
-        && !database_damaged
-        && !log_signs.contains(&LogSign::DiskBroken);
-    let distribution = sections.lines("deployment").get(1).filter(|name| !name.is_empty());
-    let clock_offset_ms = clock_offset_ms(&sections, our_ms);
-    let peer_credentials = credentials(&sections, "peer", clock_offset_ms);
-    let etcd = EtcdHost {
-        deployment: deployment(sections.lines("deployment")),
-        manifest: sections.lines("manifest").first().map(ToString::to_string),
-        distribution: distribution.map(ToString::to_string),
-        unit,
-        enabled,
-        running_for: running_for(sections.lines("unit")),
-        facts: inspected.facts,
-        config: settings.as_ref().map(|settings| config(settings, &sections, &inspected.tokens)),
-        data,
-        tools: tools(sections.lines("tools")),
-        has_ca_key: sections.get("ca_key").is_some(),
-        certificates: inspected.certificates,
-        unsafe_settings: unsafe_settings(&sections, inspected.has_member),
-        log: LogFacts {
-            crash,
-            signs: log_signs,
-            served_other_data: inspected.served_other_data,
-            slow_disk: log::slow_disk(&sections.lines("slow").concat()),
-        },
-        stored: StoredFacts { database_damaged, ..StoredFacts::default() },
-        marks: marks(&sections, inspected.marks, is_usable),
-        peers: PeerFacts {
-            key_matches: peer_credentials.as_ref().is_some_and(|it| peer_port::client(it).is_ok()),
-            ..PeerFacts::default()
-        },
-        ..EtcdHost::default()
-    };
-    let programs = sections.lines("tools").iter().find_map(|line| line.strip_prefix("in "));
-    Ok(Look {
-        etcd,
-        clock_offset_ms,
-        credentials: credentials(&sections, "client", clock_offset_ms),
-        peer_credentials,
-        programs: programs.map(str::to_owned),
-        ca_key: sections.lines("ca_key").first().map(ToString::to_string),
-        quota: settings.as_ref().map_or(0, quota),
-        unanswered: Vec::new(),
-        data_seen,
-    })
-}
-
-/// Completes what earlier runs have left. Copies of the data matter only if the host's own is not usable.
-fn marks(sections: &Sections<'_>, marks: RunMarks, is_usable: bool) -> RunMarks {
-    let needs_copies = !is_usable && sections.get("copies").is_some();
-    RunMarks {
-        is_starting_server: sections.get("server_start").is_some(),
-        copies: if needs_copies { marks.copies } else { Vec::new() },
-        ..marks
+impl Service {
+    fn read(
+        host: &Answers,
+        layout: &Layout,
+        declared: &EtcdPaths,
+        binaries: Asked<Binaries>,
+    ) -> Asked<Self> {
+        let etcd = &layout.installation;
+        let (lines, slow_disk) = (log::last_lines(host, etcd), log::slow_disk(host, etcd));
+        let (ca_key, state) = (credentials::ca_key(host, layout), member::state(host, etcd)?);
+        let age = state.pid.map_or(Ok(None), |it| processes::age(host, it));
+        let crash =
+            member::crash(host, etcd, &layout.kubernetes_or(declared), state)?.map(|it| it.error);
+        let is_panic =
+            crash.as_ref().is_some_and(|it| it.starts_with("panic: ") || it.contains(": fault"));
+        let lines = lines?;
+        Ok(Self {
+            state,
+            running_for: age?.and_then(|it| it.try_into().ok()),
+            binaries: binaries?,
+            ca_key: ca_key?,
+            has_panicked_in_database: is_panic && log::panics_in_database(&lines),
+            log: LogFacts {
+                crash,
+                signs: log::signs(&lines),
+                slow_disk: slow_disk?,
+                served_other_data: false,
+            },
+        })
     }
 }
 
-/// Returns each unsafe setting with its source: a file, or `systemd` or `docker` if no file has the setting.
-fn unsafe_settings(sections: &Sections<'_>, has_data: bool) -> Vec<UnsafeSetting> {
-    let mut found: Vec<UnsafeSetting> = Vec::new();
-    for source in Source::all(sections.lines("unsafe").iter().copied()) {
-        let force = without_force(&source.text).map(|_| FORCE);
-        let new = without_new(&source.text).filter(|_| !has_data).map(|_| NEW);
-        for name in force.into_iter().chain(new) {
-            if source.is_file() || found.iter().all(|setting| setting.name != name) {
-                found.push(UnsafeSetting { name: name.to_owned(), source: source.name.clone() });
-            }
+/// Returns the credentials for etcd's client port, and those for its peer port.
+fn both_credentials(host: &Answers, layout: &Layout) -> Asked<[Option<Credentials>; 2]> {
+    let etcd = &layout.installation;
+    let [client, peer] = [&etcd.clients[..], &[credentials::of_peer(etcd)]]
+        .map(|it| credentials::first_usable(host, it));
+    Ok([client?, peer?])
+}
+
+impl Look {
+    /// Reads all of it. `declared` are the inventory's paths.
+    pub(super) fn read(host: &Answers, declared: &EtcdPaths) -> Asked<Self> {
+        let Ok(layout) = host.as_last_time("etcd", || layout::read(host, declared)) else {
+            host.guess(|| {
+                Self::with_layout(
+                    host,
+                    layout::likely(host, declared).unwrap_or_else(|_| Layout::declared(declared)),
+                    declared,
+                )
+            });
+            return Err(Pending);
+        };
+        Self::with_layout(host, layout, declared)
+    }
+
+    fn with_layout(host: &Answers, layout: Layout, declared: &EtcdPaths) -> Asked<Self> {
+        let (credentials, binaries) =
+            (both_credentials(host, &layout), tools::read(host, &layout, declared));
+        let reader = binaries.as_ref().map(|it| it.reader.as_deref()).map_err(|it| *it);
+        let state = member::state(host, &layout.installation);
+        let inspected = EtcdFiles { host, layout: &layout, declared }.inspect(state, reader);
+        let service = Service::read(host, &layout, declared, binaries)?;
+        Ok(Self::of(layout, credentials?, service, inspected?))
+    }
+
+    /// Reads what it can on a host where the requests that are named in `late` have timed out, so that the member can
+    /// still be queried.
+    pub(super) async fn partial(
+        collector: &mut Collector<'_>,
+        declared: &EtcdPaths,
+        late: Vec<String>,
+    ) -> Result<Self, LookError> {
+        let from_inventory =
+            |host: &Answers| layout::installed(host, Layout::declared(declared), declared);
+        let layout = match collector.read(|host| layout::read(host, declared)).await {
+            Err(LookError::Unanswered(_)) => collector.read(from_inventory).await?,
+            found => found?,
+        };
+        let credentials = collector.read(|host| both_credentials(host, &layout)).await?;
+        let service = |host: &Answers| {
+            Service::read(host, &layout, declared, tools::read(host, &layout, declared))
+        };
+        let service = match collector.read(service).await {
+            Err(LookError::Unanswered(_)) => Service::default(),
+            found => found?,
+        };
+        Ok(Self {
+            unanswered: late,
+            ..Self::of(layout, credentials, service, Inspected::default())
+        })
+    }
+
+    fn of(
+        layout: Layout,
+        [credentials, peer_credentials]: [Option<Credentials>; 2],
+        service: Service,
+        mut inspected: Inspected,
+    ) -> Self {
+        let (installation, mut log) = (&layout.installation, service.log);
+        let database_damaged = inspected.is_damaged || service.has_panicked_in_database;
+        if database_damaged && log.crash.is_some() && !log.signs.contains(&LogSign::DiskBroken) {
+            log.signs.push(LogSign::DiskBroken);
         }
+        let config = installation.settings.as_ref().map(|it| config(it, &inspected));
+        let data_seen = inspected.data.is_some();
+        let data = inspected
+            .data
+            .unwrap_or_else(|| DataDir { path: layout.data_dir.clone(), ..DataDir::default() });
+        // Copies of the data matter only if the host's own is not usable.
+        if matches!(data.content, DataContent::Present { .. })
+            && !database_damaged
+            && !log.signs.contains(&LogSign::DiskBroken)
+        {
+            inspected.marks.copies.clear();
+        }
+        let quota = installation.settings.as_ref().map_or(0, quota);
+        let etcd = EtcdHost {
+            deployment: installation.deployment,
+            manifest: installation.is_pod.then(|| installation.manifest.clone()),
+            distribution: installation.distribution.map(|it| it.name().to_owned()),
+            unit: service.state.unit,
+            enabled: service.state.is_enabled,
+            running_for: service.running_for,
+            facts: inspected.facts,
+            config,
+            data,
+            tools: service.binaries.tools,
+            has_ca_key: service.ca_key.is_some(),
+            certificates: inspected.certificates,
+            unsafe_settings: inspected.unsafe_settings,
+            log: LogFacts { served_other_data: inspected.served_other_data, ..log },
+            stored: StoredFacts { database_damaged, ..StoredFacts::default() },
+            marks: inspected.marks,
+            peers: PeerFacts {
+                key_matches: peer_credentials
+                    .as_ref()
+                    .is_some_and(|it| peer_port::client(it).is_ok()),
+                ..PeerFacts::default()
+            },
+            layout: Some(Box::new(Layout { ca_key: service.ca_key, ..layout })),
+            ..EtcdHost::default()
+        };
+        let programs = service.binaries.directory;
+        Self { etcd, credentials, peer_credentials, programs, quota, data_seen, ..Self::default() }
     }
-    found
-}
 
-/// Compares the midpoint of the host's two timestamps with `our_ms`, so the script's duration does not matter.
-fn clock_offset_ms(sections: &Sections<'_>, our_ms: i64) -> Option<i64> {
-    let [begin, end] = [sections.lines("begin"), sections.lines("end")].map(clock_ms);
-    Some(i64::midpoint(begin?, end?) - our_ms)
-}
-
-/// Returns the error with which etcd exited, whether its database is damaged, and the known failures in its log.
-fn failure(sections: &Sections<'_>, crash: Option<String>) -> (Option<String>, bool, Vec<LogSign>) {
-    let log = sections.lines("log");
-    let is_panic =
-        crash.as_ref().is_some_and(|it| it.starts_with("panic: ") || it.contains(": fault"));
-    let damaged = sections.get("damaged").is_some() || (is_panic && log::panics_in_database(log));
-    let mut signs = log::signs(log);
-    if damaged && crash.is_some() && !signs.contains(&LogSign::DiskBroken) {
-        signs.push(LogSign::DiskBroken);
+    /// Records how far the host's clock is ahead. Certificates are verified by that clock.
+    pub(super) fn with_clock(mut self, clock_offset_ms: Option<i64>) -> Self {
+        for credentials in self.credentials.iter_mut().chain(&mut self.peer_credentials) {
+            credentials.clock_offset_ms = clock_offset_ms.unwrap_or(0);
+        }
+        Self { clock_offset_ms, ..self }
     }
-    (crash, damaged, signs)
 }
 
 /// Builds etcd's configuration from `settings`, which may lack the WAL directory and the token of a restore.
-fn config(settings: &EnvFile, sections: &Sections<'_>, tokens: &[String]) -> EtcdConfig {
+fn config(settings: &EnvFile, inspected: &Inspected) -> EtcdConfig {
     let config = settings.config();
     let restored = format!("{}-rr-", config.token);
-    let marked = tokens.iter().find(|token| token.starts_with(&restored));
+    let marked = inspected.tokens.iter().find(|token| token.starts_with(&restored));
     EtcdConfig {
-        wal_dir: sections.owned("wal").pop().unwrap_or(config.wal_dir),
+        wal_dir: inspected.wal.clone().unwrap_or(config.wal_dir),
         token: marked.cloned().unwrap_or(config.token),
         ..config
     }
@@ -267,78 +250,4 @@ fn quota(settings: &EnvFile) -> i64 {
         None | Some(0) => DEFAULT_QUOTA,
         Some(set) => set.max(0),
     }
-}
-
-fn deployment(lines: &[&str]) -> Option<Deployment> {
-    let name = lines.first()?;
-    Deployment::named(name).or_else(|| (*name == "process").then_some(Deployment::Process))
-}
-
-/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox prints no nanoseconds, so the result may be 1 s off.
-fn clock_ms(lines: &[&str]) -> Option<i64> {
-    let (seconds, fraction) = lines.first()?.split_once(' ')?;
-    let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-    seconds.parse::<i64>().ok()?.checked_mul(1000)?.checked_add(milliseconds)
-}
-
-fn unit(lines: &[&str]) -> (Unit, bool) {
-    let property = |name| super::sections::property(lines, name).unwrap_or_default();
-    let state = match (property("LoadState"), property("ActiveState")) {
-        ("not-found", "inactive") => Unit::Absent,
-        // The process still exists while the unit stops or reloads.
-        (_, "active" | "reloading" | "refreshing" | "deactivating") => Unit::Active,
-        (_, "activating") => Unit::Activating,
-        (_, "failed") => Unit::Failed,
-        (_, "inactive" | "maintenance") => Unit::Inactive,
-        _ => Unit::Absent,
-    };
-    (state, property("UnitFileState").starts_with("enabled"))
-}
-
-fn running_for(lines: &[&str]) -> Option<u64> {
-    lines.iter().find_map(|line| line.strip_prefix("age ")?.parse().ok())
-}
-
-fn tools(lines: &[&str]) -> Tools {
-    let version = |name: &str| {
-        let text = lines.iter().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '))?;
-        text.split_whitespace().next().map(str::to_owned)
-    };
-    let found = Tools {
-        etcd: version("etcd"),
-        etcdctl: version("etcdctl"),
-        etcdutl: version("etcdutl"),
-        etcdutl_path: version("at"),
-        image: version("image"),
-        runs: version("runs"),
-        in_image: false,
-    };
-    if lines.contains(&"in_image") { found.with_those_of_image() } else { found }
-}
-
-/// Adds the revision of a stopped member's database, if `snapshot status` could read it.
-fn with_revision(mut data: DataDir, sections: &Sections<'_>) -> DataDir {
-    if let DataContent::Present { revision, .. } = &mut data.content {
-        *revision =
-            sections.text("database").and_then(|it| Some(snapshot_status(&it).ok()?.revision));
-    }
-    data
-}
-
-fn credentials(
-    sections: &Sections<'_>,
-    name: &str,
-    clock_offset_ms: Option<i64>,
-) -> Option<Credentials> {
-    let [ca_path, certificate_path, key_path] = sections.get(name)? else { return None };
-    let text = |part: &str| sections.text(&format!("{name}_{part}"));
-    Some(Credentials {
-        ca_path: (*ca_path).to_owned(),
-        certificate_path: (*certificate_path).to_owned(),
-        key_path: (*key_path).to_owned(),
-        ca: text("ca")?,
-        certificate: text("certificate")?,
-        key: Secret::new(text("key")?),
-        clock_offset_ms: clock_offset_ms.unwrap_or(0),
-    })
 }

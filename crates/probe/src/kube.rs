@@ -1,218 +1,192 @@
-//! Probes Kubernetes on one host, and checks that the host reaches the API servers.
-//!
-//! The collector fetches the layout first. Then it fetches the rest, while a script asks the API server.
+//! Reads Kubernetes on one host, and checks that the host reaches the API servers.
 
-use super::certificates::CertificatePaths;
-use super::collector::{Answers, Asked, Collector, Pending, all};
-use super::host::LookError;
-use super::node::{self, Adaptation, Node};
-use super::sections::{Sections, value};
-use super::server::{ServerLayout, server_layout};
-use super::{ProbeLimits, REQUEST, components, edges, kube_answers, kube_layout, objects, script};
+use crate::api::client::Sources;
+use crate::api::{Api, Questions};
+use crate::certificates::{CertificatePaths, is_key_of};
+use crate::collector::{Answers, Asked, Pending, all};
+use crate::edges::{self, Edges};
+use crate::node::{self, Adaptation, Node, endpoint};
+use crate::parts::Inspector;
+use crate::server::ServerLayout;
+use crate::{ProbeLimits, distributions, kube_layout};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
-use rrecover_base::quote;
 use rrecover_base::url::Url;
-use rrecover_shell::{CA, adapt, variables};
-use rrecover_ssh::{Connection, RunAs, TransportError};
+use rrecover_ssh::{Connection, TransportError};
 use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::by_hand::added_by_hand;
+use rrecover_state::kube::endpoint::etcd_endpoints;
+use rrecover_state::kube::facts::{EdgeFacts, KubeadmFacts};
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::kube::status::KubeHost;
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::paths::EtcdPaths;
 use std::time::Duration;
-use zeroize::Zeroizing;
-
-const SCRIPT: &str =
-    concat!(include_str!("endpoint.sh"), include_str!("api.sh"), include_str!("kube.sh"));
-
-/// The processes that may take part in the API endpoint.
-const OF_ENDPOINT: [&str; 4] = ["haproxy", "keepalived", "kube-vip", "nginx"];
 
 /// The shortest timeout of a request to an API server, in seconds.
 const LEAST_PATIENCE: u64 = 2;
 
-/// Probes Kubernetes on a host. Each entry of `api_servers` has the form `host:port`.
-pub(super) async fn look(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    paths: (&KubePaths, &EtcdPaths),
-    api_servers: &[String],
-    limits: &ProbeLimits,
-) -> Result<KubeHost, String> {
-    let probe = Probe { connection, run_as, etcd: paths.1, limits };
-    let (host, reaches) = tokio::join!(
-        Box::pin(probe.run(paths.0, Some(api_servers))),
-        reaches(connection, api_servers, limits.host / 2)
-    );
-    let mut host = KubeHost { reaches, ..host.map_err(|error| error.to_string())? };
-    host.facts.edges.unreachable = unreachable(connection, &host, limits.host / 4).await;
-    Ok(host)
-}
+/// A `sed` script that prints the keys in an encryption configuration.
+const ENCRYPTION_KEYS: &str =
+    r#"/^[[:space:]]*#/d; s/.*secret"\{0,1\}:[ "']*\([A-Za-z0-9+/=]\{22,\}\).*/\1/p"#;
 
-/// Probes Kubernetes on a host without connecting from there to any other host.
-pub(super) async fn local(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    (kube, etcd): (&KubePaths, &EtcdPaths),
-    limits: &ProbeLimits,
-) -> Result<KubeHost, LookError> {
-    Box::pin(Probe { connection, run_as, etcd, limits }.run(kube, None)).await
-}
-
-/// The probe of one host.
-struct Probe<'a> {
-    connection: &'a dyn Connection,
-    run_as: Option<RunAs>,
+/// The reader of Kubernetes on one host.
+pub(crate) struct Kubernetes<'a> {
+    declared: KubeLayout,
     etcd: &'a EtcdPaths,
     limits: &'a ProbeLimits,
+    /// The API servers as `host:port`. Without them, the host connects to no other host.
+    api_servers: Option<&'a [String]>,
 }
 
-impl Probe<'_> {
-    /// With `api_servers`, also tries the connections of the host's components.
-    async fn run(
-        &self,
-        kube: &KubePaths,
-        api_servers: Option<&[String]>,
-    ) -> Result<KubeHost, LookError> {
-        let Self { connection, etcd, limits, .. } = *self;
-        let mut collector = Collector::new(connection, self.run_as.clone(), limits, &etcd.bin_dir);
-        let declared = KubeLayout::declared(kube, &etcd.bin_dir);
-        let (layout, inputs) =
-            collector.read(|host| self.layout_and_inputs(host, &declared)).await?;
-        let expected = self.node(&layout, &Sections::default());
-        let reader = |host: &Answers| {
-            let configured = kubeadm_files(host, &layout);
-            Ok((expected.read(host)?, configured?))
-        };
-        let attempt = async {
-            api_servers?;
-            Some(
-                edges::attempt(connection, self.run_as.clone(), &layout, limits)
-                    .await
-                    .unwrap_or_default(),
-            )
-        };
-        let (early, answer, attempts) = tokio::join!(
-            collector.read(reader),
-            self.script(&layout, &inputs, api_servers.unwrap_or_default()),
-            attempt
-        );
-        let (answer, (early, configured)) = (answer?, early?);
-        let sections = Sections::parse(&answer)?;
-        let found = self.node(&layout, &sections);
-        let host =
-            if found == expected { early } else { collector.read(|host| found.read(host)).await? };
-        let mut host = kube_answers::add(host, &sections, &configured);
-        if let Some(attempts) = attempts {
-            edges::read(&layout, &attempts, &mut host.facts);
-        }
-        Ok(host)
+impl<'a> Kubernetes<'a> {
+    pub(crate) fn new(
+        (kube, etcd): (&KubePaths, &'a EtcdPaths),
+        limits: &'a ProbeLimits,
+        api_servers: Option<&'a [String]>,
+    ) -> Self {
+        Self { declared: KubeLayout::declared(kube, &etcd.bin_dir), etcd, limits, api_servers }
     }
 
-    fn server_unit(&self) -> Option<&str> {
-        Distribution::of_server(&self.etcd.unit).map(|_| &*self.etcd.unit)
-    }
-
-    /// Returns the layout, and the variables of `kube.sh` that depend on the host's state.
-    fn layout_and_inputs(
-        &self,
-        host: &Answers,
-        declared: &KubeLayout,
-    ) -> Asked<(Box<KubeLayout>, String)> {
-        let layout = host.as_last_time("kubernetes", || kube_layout::read(host, declared));
+    /// Returns all that the host shows, and what its own API server answers.
+    pub(crate) fn read(&self, host: &Answers) -> Asked<KubeHost> {
+        let layout = host.as_last_time("kubernetes", || kube_layout::read(host, &self.declared));
         let (Ok(likely) | Err(likely)) = &layout;
         // These commands need no layout, so they join the first batch.
         let _ = node::system::read(host);
-        host.guess(|| self.node(likely, &Sections::default()).read(host));
-        // The prefix of a distribution's namespaces is not known yet.
-        let etcd_error = node::static_pods::etcd_error(host, likely, "*");
-        let is_down = self.server_unit().map_or(Ok(false), |it| node::server::is_down(host, it));
-        let mut running: Vec<&str> =
-            node::processes::names(host)?.into_iter().map(|it| it.1).collect();
-        running.retain(|it| OF_ENDPOINT.contains(it));
-        // An API server that cannot connect to etcd accepts connections, but never answers: waiting for it is pointless.
-        let patience = if etcd_error?.is_some() { 0 } else { self.limits.host.as_secs() / 2 };
-        let inputs = variables(&[
-            ("patience", patience.max(LEAST_PATIENCE).to_string()),
-            ("running", format!(" {} ", running.join(" "))),
-            ("server_is_down", if is_down? { "yes" } else { "" }.to_owned()),
-        ]);
-        Ok((layout.map_err(|_| Pending)?, inputs))
+        let adaptation = distributions::adaptation(host, likely, &self.etcd.cert_dir);
+        let server = ServerLayout::read(host, &self.etcd.unit);
+        if let (Ok(layout), Ok(adaptation), Ok(server)) = (&layout, &adaptation, &server) {
+            return self.located(host, &self.node(layout, adaptation, server));
+        }
+        let (adaptation, server) = (adaptation.unwrap_or_default(), server.unwrap_or_default());
+        host.guess(|| self.located(host, &self.node(likely, &adaptation, &server)));
+        Err(Pending)
     }
 
-    /// Returns where Kubernetes is, with what the `sections` of `kube.sh` say about the distribution.
-    fn node<'a>(&'a self, layout: &'a KubeLayout, sections: &Sections<'a>) -> Node<'a> {
-        let text = |name| value(sections.lines("adaptation"), name);
-        let words = |name| text(name).unwrap_or_default().split_whitespace();
+    fn node<'b>(
+        &'b self,
+        layout: &'b KubeLayout,
+        adaptation: &'b Adaptation,
+        server: &'b ServerLayout,
+    ) -> Node<'b> {
         let mut certificates = CertificatePaths::new(layout, &self.etcd.cert_dir);
-        certificates.kubernetes = text("certs").map_or(certificates.kubernetes, str::to_owned);
+        certificates.kubernetes =
+            server.moved.clone().map_or(certificates.kubernetes, |[it, _]| it);
         // The API server's certificate for etcd may be in one of the usual directories too.
         let for_etcd = edges::etcd_of(layout).map(|(_, [_, certificate, _])| certificate);
-        certificates.more = for_etcd.into_iter().chain(words("more").map(str::to_owned)).collect();
+        let more = adaptation.certificates.iter().chain([&server.node]).cloned();
+        certificates.more = for_etcd.into_iter().chain(more).collect();
         let data = layout.etcd_pod.as_ref().and_then(|pod| pod.spec.as_ref()?.data_dir());
         Node {
             layout,
             etcd_data: data.unwrap_or_else(|| self.etcd.data_dir.clone()),
             certificates,
-            adaptation: Adaptation {
-                api_server_process: text("process").unwrap_or_default(),
-                namespace_prefix: text("prefix").unwrap_or_default(),
-                kubelet_units: words("units").collect(),
-            },
-            server_unit: self.server_unit(),
-            server: ServerLayout::parse(sections.lines("server")),
+            adaptation,
+            server_unit: Distribution::of_server(&self.etcd.unit).map(|_| &*self.etcd.unit),
+            server,
         }
     }
 
-    /// Runs `kube.sh`, and then asks for the pods of the components that it has found unhealthy.
-    async fn script(
-        &self,
-        layout: &KubeLayout,
-        of_state: &str,
-        api_servers: &[String],
-    ) -> Result<Zeroizing<String>, LookError> {
-        let (etcd_urls, [etcd_ca, etcd_certificate, etcd_key]) =
-            edges::etcd_of(layout).unwrap_or_default();
-        let server = layout.pod("kube-apiserver");
-        let encryption =
-            server.and_then(|it| it.on_host(it.flags.get("encryption-provider-config")?));
-        let inputs = variables(&[
-            ("etcd_urls", etcd_urls.join(" ")),
-            ("etcd_ca", etcd_ca),
-            ("etcd_certificate", etcd_certificate),
-            ("etcd_key", etcd_key),
-            ("etcd_certs", self.etcd.cert_dir.clone()),
-            ("server_unit", self.server_unit().unwrap_or_default().to_owned()),
-            ("encryption", encryption.unwrap_or_default()),
-            ("system_path", objects::SYSTEM.to_owned()),
-            ("nodes_path", objects::NODES.to_owned()),
-            ("component_paths", objects::COMPONENTS.join(" ")),
-            ("api_servers", api_servers.join("\n")),
-            ("endpoint_name", layout.endpoint_name().unwrap_or_default().to_owned()),
-        ]);
-        let start = script::prelude(self.limits)
-            + &rrecover_shell::for_kubernetes(layout)
-            + &inputs
-            + of_state
-            + &super::kubeconfig_readers::script(layout)
-            + &adapt::kubernetes()
-            + &server_layout()
-            + REQUEST
-            + include_str!("api_client.sh");
-        let run = |text| script::run(self.connection, self.run_as.clone(), text, self.limits);
-        // With sections missing, a control plane node would be mistaken for a worker.
-        let mut answer = run(format!("{start}{CA}{SCRIPT}")).await?.complete()?;
-        let pods = components::pod_lists(&Sections::parse(&answer)?);
-        if !pods.is_empty() {
-            let gets: Vec<_> = pods.iter().map(|path| format!("get {}", quote(path))).collect();
-            answer.push_str(
-                &run(format!("{start}find_client && {}\nsection end", gets.join(" && ")))
-                    .await?
-                    .text,
-            );
+    fn located(&self, host: &Answers, node: &Node<'_>) -> Asked<KubeHost> {
+        let layout = node.layout;
+        let (found, api, configured) =
+            (node.read(host), self.api(host, node), kubeadm_files(host, layout));
+        let edges = self
+            .api_servers
+            .map_or(Ok(EdgeFacts::default()), |_| Edges::new(host, layout, self.limits).read());
+        let encryption = layout
+            .pod("kube-apiserver")
+            .and_then(|it| it.on_host(it.flags.get("encryption-provider-config")?));
+        let (keys, other_ca) = (
+            host.secret_digests(ENCRYPTION_KEYS, &encryption.unwrap_or_default()),
+            other_ca(host, node),
+        );
+        let (endpoint, stale) = Inspector::read(host, layout, |it| {
+            (
+                endpoint::read(it, self.api_servers.unwrap_or_default(), node.adaptation),
+                it.stale_pods(),
+            )
+        })?;
+        let (mut found, api, other_ca) = (found?, api?, other_ca?);
+        for one in &mut found.certificates {
+            one.has_key &= Some(&one.path) != other_ca.as_ref();
         }
-        Ok(answer)
+        endpoint.add_to(&mut found, &api.objects);
+        let facts = &mut found.facts;
+        facts.kubeadm = KubeadmFacts {
+            upgrading: facts.kubeadm.upgrading,
+            ..kubeadm(layout, &api, &configured?)
+        };
+        facts.inputs.encryption_keys = keys?.into_iter().map(|it| format!("{it:.12}")).collect();
+        facts.pods.static_pod_path.clone_from(&layout.static_pod_path);
+        facts.pods.manifests = layout.read_pods().to_vec();
+        facts.pods.stale_pods = stale.into_iter().map(|it| it.name).collect();
+        if let Some(server) = &mut facts.server {
+            let created = api.objects.of_system("creationTimestamp").and_then(|it| it.parse().ok());
+            server.created = created.map(jiff::Timestamp::as_second);
+        }
+        (facts.api, facts.edges) = (api.facts, edges?);
+        Ok(KubeHost { api: api.view, ..found })
+    }
+
+    /// Asks the host's own API server, if it should run one.
+    fn api(&self, host: &Answers, node: &Node<'_>) -> Asked<Api> {
+        let Node { layout, adaptation, .. } = *node;
+        let sources = Sources { layout, adaptation, server: node.server_unit.map(|_| node.server) };
+        let has_one = sources.has_api_server(host);
+        if has_one == Ok(false) {
+            return Ok(Api::default());
+        }
+        let (client, _) = (sources.client(host)?, has_one?);
+        let client = match client {
+            Ok(client) => client,
+            Err(lacking) => return Ok(Api::without(lacking)),
+        };
+        let patience = (self.limits.host.as_secs() / 2).max(LEAST_PATIENCE);
+        // An API server that cannot connect to etcd accepts connections, but never answers: waiting for it is pointless.
+        let etcd_error = node::static_pods::etcd_error(host, layout, adaptation.namespace_prefix);
+        let patience_at_first = etcd_error.map(|it| it.map_or(patience, |_| LEAST_PATIENCE));
+        let mut api =
+            Questions { host, layout, client: &client, patience, patience_at_first }.ask()?;
+        let path = &client.kubeconfig;
+        if node.server_unit.is_some() {
+            api.facts.server_kubectl = client.words();
+        } else if path.starts_with("/root/")
+            || (path.starts_with(&format!("{}/", layout.config_dir))
+                && path.ends_with("admin.conf"))
+        {
+            api.facts.kubectl = client.words();
+        }
+        Ok(api)
+    }
+}
+
+/// Returns the path of etcd's CA, if the key next to it is another CA's: a former stacked etcd may have left that.
+fn other_ca(host: &Answers, node: &Node<'_>) -> Asked<Option<String>> {
+    let (declared, usual) =
+        (&node.certificates.kubernetes, &format!("{}/pki", node.layout.config_dir));
+    let keys = [declared, usual].map(|it| host.passes("-f", &format!("{it}/etcd/ca.key")));
+    let is_stacked = host.passes("-f", &format!("{}/etcd.yaml", node.layout.manifest_dir));
+    let (directory, has_key) =
+        if host.passes("-d", declared)? { (declared, keys[0]) } else { (usual, keys[1]) };
+    let [certificate, key] = ["crt", "key"].map(|it| format!("{directory}/etcd/ca.{it}"));
+    Ok((has_key? && !is_stacked? && !is_key_of(host, &key, &[&certificate])?)
+        .then_some(certificate))
+}
+
+/// `configured` is the text of kubeadm's files on the host.
+fn kubeadm(layout: &KubeLayout, api: &Api, configured: &str) -> KubeadmFacts {
+    let stored = api.objects.kubeadm_config();
+    let texts = [stored.unwrap_or_default(), configured].into_iter();
+    let words =
+        texts.flat_map(|it| it.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
+    KubeadmFacts {
+        added_by_hand: added_by_hand(layout.read_pods(), &words.collect::<Vec<_>>()),
+        has_kubeadm_config: stored.is_some(),
+        lacks_kubeadm_config: api.lacks_kubeadm_config,
+        etcd_endpoints: stored.map_or_default(etcd_endpoints),
+        ..KubeadmFacts::default()
     }
 }
 
@@ -224,7 +198,7 @@ fn kubeadm_files(host: &Answers, layout: &KubeLayout) -> Asked<String> {
 }
 
 /// Returns the servers in the kubelet's and the administrator's kubeconfig that this host cannot connect to, by URL.
-async fn unreachable(
+pub(crate) async fn unreachable(
     connection: &dyn Connection,
     host: &KubeHost,
     deadline: Duration,
@@ -246,7 +220,7 @@ fn address(url: &str) -> String {
 }
 
 /// Tests a TCP connection from this host to each address. The result is empty if sshd forbids forwarding.
-async fn reaches(
+pub(crate) async fn reaches(
     connection: &dyn Connection,
     addresses: &[String],
     deadline: Duration,

@@ -1,16 +1,18 @@
-//! Tests the probe of Kubernetes on stand-ins in a directory, and the parsing of `kube.sh` output.
+//! Tests the probe of Kubernetes on stand-ins in a directory.
 
-use super::collector::tests::Directory;
-use super::kube::look;
-use super::objects::{NODES, SYSTEM};
-use super::sections::Sections;
+use crate::api::objects::{Objects, SYSTEM};
+use crate::collector::Collector;
+use crate::collector::tests::Directory;
+use crate::kube::Kubernetes;
+use crate::node::{Adaptation, endpoint};
+use crate::parts::Inspector;
 use rrecover_ssh::LocalConnection;
+use rrecover_ssh::fake::FakeConnection;
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::kube::status::KubeHost;
-use rrecover_state::layout::KubeLayout;
 use rrecover_state::paths::EtcdPaths;
 use rrecover_state::status::Unit;
-use serde_json::json;
+use rrecover_testing::virtual_host::VirtualHost;
 
 const SERVER: &str = "{kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [
     {image: 'kube-apiserver:v1.20.2@sha256:0', args: [--etcd-servers, 'https://a:2379,https://b:2379']}]}}";
@@ -22,33 +24,18 @@ async fn probe(place: &Directory) -> KubeHost {
     let kube = KubePaths { config_dir, manifest_dir, cert_dir, ..KubePaths::default() };
     let etcd = EtcdPaths { bin_dir: place.root().to_owned(), ..EtcdPaths::default() };
     let here = LocalConnection::new(place.root());
-    look(&here, None, (&kube, &etcd), &[], &super::ProbeLimits::patient()).await.unwrap()
+    let limits = super::ProbeLimits::patient();
+    let reader = Kubernetes::new((&kube, &etcd), &limits, Some(&[]));
+    Box::pin(Collector::new(&here, None, &limits, place.root()).read(|host| reader.read(host)))
+        .await
+        .unwrap()
 }
 
-/// Returns a host without Kubernetes, to which `text` is added as the output of `kube.sh`.
-async fn read_with(text: &str, change: impl FnOnce(&mut KubeLayout)) -> KubeHost {
+/// Returns a host without Kubernetes.
+async fn empty() -> KubeHost {
     let place = Directory::with(&[]);
     place.tool("systemctl", "");
-    let mut host = probe(&place).await;
-    change(&mut host.layout);
-    super::kube_answers::add(host, &Sections::parse(text).unwrap(), "")
-}
-
-async fn read(text: &str) -> KubeHost {
-    read_with(text, |_| ()).await
-}
-
-/// The sections with the cluster's UID and nodes.
-fn objects() -> String {
-    let addresses = json!([{"type": "Hostname", "address": "node2"}, {"type": "InternalIP", "address": "10.0.0.2"}]);
-    let nodes = json!({"items": [
-        {"metadata": {"labels": {"node-role.kubernetes.io/master": ""}}, "status": {"nodeInfo": {"kubeletVersion": "v1.19.1"}}},
-        {"spec": {"unschedulable": true}, "status": {"addresses": addresses}},
-    ]});
-    format!(
-        "== objects {SYSTEM}\n|{}\n== objects {NODES}\n|{nodes}\n",
-        json!({"metadata": {"uid": "u-1"}})
-    )
+    probe(&place).await
 }
 
 /// Shows an active kubelet and containerd, and no other unit.
@@ -96,57 +83,43 @@ async fn a_control_plane_is_read_whole() {
     assert!(host.facts.has_intact(&place.path("kubelet")));
 }
 
+/// The host's files are stand-ins.
 #[tokio::test]
-async fn the_answers_of_the_api_server_and_the_backends_of_a_proxy_are_read() {
-    let text = format!(
-        "== proxy\n|is there\n|10.0.0.1:6443;\n|c2 10.0.0.2:6443\n\
-         == api\n|0\n|[+]ping ok\n|[-]etcd failed: reason withheld\n|readyz check failed\n\
-         {}\
-         == csrs\n|listed\n|pending\n|\n== end\n",
-        objects()
-    );
-    let host = read(&text).await;
-    assert_eq!(host.proxy_upstreams.unwrap(), ["10.0.0.1:6443", "10.0.0.2:6443"]);
-    let api = host.api.unwrap().unwrap();
-    assert_eq!(api.failing, ["etcd"]);
-    assert_eq!(api.cluster_uid.as_deref(), Some("u-1"));
-    assert_eq!(api.pending_csrs, Some(1));
-    let nodes = api.nodes.unwrap();
-    assert_eq!(nodes.len(), 2);
-    assert!(nodes[0].control_plane && !nodes[0].unschedulable);
-    assert!(!nodes[1].control_plane && nodes[1].unschedulable);
-    assert_eq!(nodes[1].addresses, ["10.0.0.2"]);
-    assert_eq!(nodes[0].kubelet_version, "v1.19.1");
-}
-
-#[tokio::test]
-async fn kube_vip_can_hold_its_address_only_if_it_runs_or_waits_for_the_api_server() {
+async fn a_proxy_has_its_backends_and_kube_vip_its_address_only_if_it_runs_or_waits_for_the_api_server()
+ {
     let pod = "{kind: Pod, metadata: {name: kube-vip}, spec: {containers: [{image: a, env: [{name: address, value: 10.0.0.100}]}]}}";
-    for (process, api, count) in
-        [("", objects(), 0), ("|runs kube-vip\n", objects(), 1), ("", String::new(), 1)]
-    {
-        let text = format!("== endpoint\n{process}{api}== end\n");
-        let host = read_with(&text, |layout| {
-            layout.static_pod_path = Some(layout.manifest_dir.to_string());
-            layout.pods.push(super::manifest("/kube-vip.json", pod));
+    let mut host = empty().await;
+    host.layout.static_pod_path = Some(host.layout.manifest_dir.to_string());
+    host.layout.pods.push(super::manifest("/kube-vip.json", pod));
+    for (process, answer, count) in [
+        ("", r#"{"metadata":{"uid":"1"}}"#, 0),
+        ("kube-vip", r#"{"metadata":{"uid":"1"}}"#, 1),
+        ("", "", 1),
+    ] {
+        let files = VirtualHost::default()
+            .file("/proc/7/comm", process)
+            .file(&format!("{}/nginx-proxy.yml", host.layout.manifest_dir), "")
+            .file(
+                "/etc/nginx/nginx.conf",
+                "server 10.0.0.1:6443;\nserver c2 10.0.0.2:6443\nserver 10.0.0.3:80;\n",
+            );
+        let connection = FakeConnection::new("node").answering(move |it| {
+            Some(Ok(FakeConnection::says(files.answer(&it.script, |_| None))))
         });
-        assert_eq!(host.await.facts.endpoint.virtual_addresses.len(), count, "{text}");
+        let read = |it: &Inspector<'_>| endpoint::read(it, &[], &Adaptation::default());
+        let found =
+            crate::parts::inspect((&connection, None), &host.layout, None, read).await.unwrap();
+        let mut objects = Objects::default();
+        objects.add(SYSTEM, answer);
+        found.add_to(&mut host, &objects);
+        assert_eq!(host.facts.endpoint.virtual_addresses.len(), count, "{process} {answer}");
+        assert_eq!(host.proxy_upstreams.take().unwrap(), ["10.0.0.1:6443", "10.0.0.2:6443"]);
     }
 }
 
 #[tokio::test]
-async fn an_api_server_that_does_not_answer_says_why() {
-    let text = "== api\n|1\n|The connection to the server was refused\n|\n== end\n";
-    let api = read(text).await.api.unwrap();
-    assert_eq!(api.unwrap_err(), "The connection to the server was refused");
-    // `timeout` ends kubectl without a word.
-    let text = "== api\n|124\n|\n== end\n";
-    assert!(read(text).await.api.unwrap().unwrap_err().contains("no answer"));
-}
-
-#[tokio::test]
 async fn a_host_without_kubernetes_shows_nothing_of_it() {
-    let host = read("== proxy\n== end\n").await;
+    let host = empty().await;
     assert_eq!(host.kubelet, Unit::Absent);
     assert!(
         host.runtime.is_none()

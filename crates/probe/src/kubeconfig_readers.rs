@@ -1,11 +1,9 @@
 //! Finds the static pods that have started before a kubeconfig that they mount was written, such as kube-vip after a
 //! renewal. Clients of the API read their kubeconfig only once.
 
-use crate::node::processes::{Clock, start_in, started};
+use crate::node::processes::{Clock, started};
 use crate::parts::Inspector;
 use regex::regex;
-use rrecover_shell::{MAIN_PROCESS, variables};
-use rrecover_state::layout::KubeLayout;
 
 /// The tolerance for comparing a start time with a file time, in seconds. Both are rounded.
 const ROUNDED: i64 = 2;
@@ -74,61 +72,5 @@ impl Inspector<'_> {
             .map(|it| self.text(&format!("/proc/{it}/cgroup")));
         regex!(r"(?m)^NSpid:.*[ \t]1$").is_match(&status)
             || [first, parent].iter().all(|it| !it.is_empty() && *it != own)
-    }
-}
-
-/// Returns shell code that defines `kubeconfig_readers`. It follows the layout's script.
-pub fn script(layout: &KubeLayout) -> String {
-    let mounts: Vec<String> = layout.kubeconfig_mounts().iter().map(|it| it.join("\t")).collect();
-    variables(&[("kubeconfig_mounts", mounts.join("\n"))])
-        + MAIN_PROCESS
-        + include_str!("kubeconfig_readers.sh")
-}
-
-/// Parses the lines that `kubeconfig_readers` prints, without their `|`. A file that was written after `now`, by a wrong
-/// clock, does not count: no restart would change that.
-pub fn stale(lines: &[&str], now: i64) -> Vec<StalePod> {
-    let number = |line: &str, word: &str| line.strip_prefix(word)?.trim().parse::<i64>().ok();
-    let boot = lines.iter().find_map(|line| number(line, "btime "));
-    let stale = |lines: &[&str]| {
-        let [reads, written, stat] = lines else { return None };
-        let [name, uid, file] =
-            reads.strip_prefix("reads ")?.splitn(3, ' ').collect::<Vec<_>>()[..]
-        else {
-            return None;
-        };
-        let process = stat.split_once('(')?.1.rsplit_once(") ")?.0;
-        let started = boot? + start_in(stat)?;
-        let written = number(written, "written ")?;
-        (started + ROUNDED < written && written <= now).then(|| StalePod {
-            name: name.to_owned(),
-            uid: uid.to_owned(),
-            process: process.to_owned(),
-            file: file.to_owned(),
-        })
-    };
-    let mut all: Vec<StalePod> = lines.windows(3).filter_map(stale).collect();
-    all.dedup_by(|one, other| (&one.uid, &one.process) == (&other.uid, &other.process));
-    all
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_pod_is_stale_if_it_has_started_before_its_kubeconfig_was_written() {
-        let stat = format!("stat 7 (kube) vip) S{} 5000 1 2", " 0".repeat(18));
-        let with = |written: &str, now| {
-            stale(&["btime 1000", "reads kube-vip 0a1b /k/admin.conf", written, &stat], now)
-        };
-        let [pod] = &with("written 1060", 2000)[..] else { panic!("not stale") };
-        assert_eq!(
-            [&*pod.name, &pod.uid, &pod.process, &pod.file],
-            ["kube-vip", "0a1b", "kube) vip", "/k/admin.conf"]
-        );
-        assert_eq!(with("written 1051", 2000), []);
-        assert_eq!(with("written 3000", 2000), [], "by a wrong clock");
-        assert_eq!(with("", 2000), [], "the file is gone");
     }
 }

@@ -1,34 +1,25 @@
 //! Reads etcd's systemd units and configuration files on a host, and follows their references to other files.
 
-use super::host::LookError;
-use super::sections::Sections;
-use super::{ProbeLimits, kube_layout, script};
 use crate::collector::{Answers, Asked, Collector, Pending, Properties, Run, all};
-use crate::node::system;
+use crate::member::installation;
+use crate::node::{binaries, system};
+use crate::server::ServerLayout;
+use crate::{LookError, ProbeLimits, kube_layout};
 use indexmap::{IndexMap, IndexSet};
-use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Connection, RunAs};
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::layout::{
-    BINARIES, Configuration, Facts, File, KubeLayout, Layout, UnitFacts, files_needed,
+    BINARIES, Configuration, Facts, File, Layout, UnitFacts, files_needed,
 };
 use rrecover_state::paths::{Deployment, EtcdPaths};
 
-/// The name under which the collector remembers what this layout has needed.
-const TOPIC: &str = "etcd";
 /// The longest chain of files that refer to each other.
 const MOST_REFERENCES: usize = 6;
 /// How much of a file is fetched before it is known not to be a binary, and how much after, in bytes.
 const FIRST_BYTES: usize = 8 << 10;
-const MOST_BYTES: usize = 1 << 20;
+pub const MOST_BYTES: usize = 1 << 20;
 /// The directory of the operator's own units.
 const OWN_UNITS: &str = "/etc/systemd/system";
-
-/// Prints the directories of etcd's data and certificates, if the server `unit` has another data directory than usual.
-const OF_SERVER: &str = r#"locate_server "$unit"
-section server
-[ -z "$server_etcd_data" ] || printf '|%s\n' "$server_etcd_data" "$server_certs/etcd"
-section end"#;
 
 /// Reads etcd's configuration on a host. `declared` holds the inventory's unit name and paths. Changes nothing.
 ///
@@ -40,43 +31,53 @@ pub async fn configuration(
     declared: &EtcdPaths,
     limits: &ProbeLimits,
 ) -> Result<Configuration, LookError> {
-    let mut collector = Collector::new(connection, run_as.clone(), limits, &declared.bin_dir);
-    let of_pods: KubeLayout = declared.into();
-    let may_be_pod =
-        declared.unit == "etcd" && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm);
     let reader = |host: &Answers| {
         // On a host that is not known yet, asking for both saves a round trip.
-        if may_be_pod && host.is_first_time(TOPIC) {
-            let _ = kube_layout::read(host, &of_pods);
+        if may_be_pod(declared) && host.is_first_time("configuration") {
+            let _ = kube_layout::read(host, &declared.into());
         }
-        host.as_last_time(TOPIC, || {
-            let kubernetes = || kube_layout::read(host, &of_pods).map_err(|_| Pending);
-            let declared_pod = (may_be_pod && declared.deployment.is_some()).then(kubernetes);
-            let mut facts = unit_facts(host, declared)?;
-            let is_pod = || may_be_pod && !Configuration::find(&facts, declared).is_member();
-            facts.kubernetes = declared_pod.or_else(|| is_pod().then(kubernetes)).transpose()?;
-            Ok(facts)
-        })
+        host.as_last_time("configuration", || read_configuration(host, declared))
     };
-    let (facts, of_server) =
-        tokio::try_join!(collector.read(reader), of_server(connection, run_as, declared, limits))?;
-    Ok(Configuration::find(&Facts { of_server, ..facts }, declared))
+    Collector::new(connection, run_as, limits, &declared.bin_dir).read(reader).await
 }
 
-/// Runs [`OF_SERVER`], if etcd is embedded in a server.
-async fn of_server(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    declared: &EtcdPaths,
-    limits: &ProbeLimits,
-) -> Result<Option<[String; 2]>, LookError> {
-    if declared.deployment != Some(Deployment::Embedded) {
-        return Ok(None);
-    }
-    let inputs = variables(&[("unit", &declared.unit), ("bin_dir", &declared.bin_dir)]);
-    let text = script::prelude(limits) + &inputs + PREAMBLE + &super::server_layout() + OF_SERVER;
-    let answer = script::run(connection, run_as, text, limits).await?.complete()?;
-    Ok(Sections::parse(&answer)?.owned("server").try_into().ok())
+/// Whether etcd may be kubeadm's static pod.
+fn may_be_pod(declared: &EtcdPaths) -> bool {
+    declared.unit == "etcd" && declared.deployment.is_none_or(|how| how == Deployment::Kubeadm)
+}
+
+fn read_configuration(host: &Answers, declared: &EtcdPaths) -> Asked<Configuration> {
+    let kubernetes = || kube_layout::read(host, &declared.into()).map_err(|_| Pending);
+    let declared_pod = (may_be_pod(declared) && declared.deployment.is_some()).then(kubernetes);
+    let is_embedded = declared.deployment == Some(Deployment::Embedded);
+    let server = ServerLayout::read(host, if is_embedded { &declared.unit } else { "" });
+    let mut facts = unit_facts(host, declared)?;
+    let is_pod = || may_be_pod(declared) && !Configuration::find(&facts, declared).is_member();
+    facts.kubernetes = declared_pod.or_else(|| is_pod().then(kubernetes)).transpose()?;
+    facts.of_server =
+        server?.moved.map(|[certificates, data]| [data, format!("{certificates}/etcd")]);
+    Ok(Configuration::find(&facts, declared))
+}
+
+/// Returns etcd's layout with its installation.
+pub(crate) fn read(host: &Answers, declared: &EtcdPaths) -> Asked<Layout> {
+    installed(host, Layout::of(&read_configuration(host, declared)?, declared), declared)
+}
+
+/// Returns the layout that the answers so far suggest.
+pub(crate) fn likely(host: &Answers, declared: &EtcdPaths) -> Asked<Layout> {
+    let (Ok(kubernetes) | Err(kubernetes)) = if may_be_pod(declared) {
+        kube_layout::read(host, &declared.into()).map(Some).map_err(Some)
+    } else {
+        Ok(None)
+    };
+    let facts = Facts { kubernetes, ..unit_facts(host, declared).unwrap_or_default() };
+    installed(host, Layout::of(&Configuration::find(&facts, declared), declared), declared)
+}
+
+/// Adds the installation to a layout.
+pub(crate) fn installed(host: &Answers, layout: Layout, declared: &EtcdPaths) -> Asked<Layout> {
+    Ok(Layout { installation: Box::new(installation::read(host, &layout, declared)?), ..layout })
 }
 
 /// Reads the machine, the units that may run etcd, and the files that they refer to.
@@ -121,13 +122,11 @@ fn unit_facts(host: &Answers, declared: &EtcdPaths) -> Asked<Facts> {
 
 fn machine(host: &Answers) -> Asked<Facts> {
     let (uname, id) = (system::uname(host), host.first_line("/etc/machine-id"));
-    let binaries = all(BINARIES.map(|name| {
-        Ok(host.in_path(name)?.iter().find(|it| it.1).map(|it| (name.to_owned(), it.0.to_owned())))
-    }));
+    let binaries = all(BINARIES
+        .map(|name| Ok(binaries::in_path(host, name)?.map(|it| (name.to_owned(), it.to_owned())))));
     // No packet is sent: these addresses are reserved for documentation, so they take the default route.
-    let routes = all(
-        ["192.0.2.1", "2001:db8::1"].map(|it| host.run(Run::new("ip -o route get").with([it])))
-    )?;
+    let route = |address| host.run(Run::new("ip -o route get").with([address]).untimed());
+    let routes = all(["192.0.2.1", "2001:db8::1"].map(route))?;
     let route = routes.iter().find(|it| it.has_succeeded).map_or_default(|it| it.lines.concat());
     Ok(Facts {
         hostname: uname?.0.to_owned(),
@@ -161,12 +160,12 @@ fn units<'a>(host: &'a Answers, declared: &str) -> Asked<Vec<Properties<'a>>> {
 }
 
 /// Returns the pattern of the drop-ins that an operator has given a unit.
-fn drop_ins(unit: &str) -> String {
+pub(crate) fn drop_ins(unit: &str) -> String {
     format!("{OWN_UNITS}/{unit}.service.d/*.conf")
 }
 
 /// Returns the files that match a pattern. A binary has no content.
-fn files(host: &Answers, pattern: &str) -> Asked<Vec<(String, File)>> {
+pub(crate) fn files(host: &Answers, pattern: &str) -> Asked<Vec<(String, File)>> {
     let (starts, statuses) = (host.bytes(pattern, FIRST_BYTES), host.statuses(pattern)?);
     all(starts?.into_iter().map(|(path, start)| {
         let bytes = match start.len() {
@@ -179,8 +178,7 @@ fn files(host: &Answers, pattern: &str) -> Asked<Vec<(String, File)>> {
     }))
 }
 
-/// Finds etcd's unit and paths on a host. Uses the inventory's values if they say that Docker runs etcd, or a
-/// server that does not embed it.
+/// Finds etcd's unit, its paths and its installation on a host.
 ///
 /// # Errors
 /// Fails in the same cases as [`configuration`].
@@ -189,14 +187,36 @@ pub async fn layout(
     run_as: Option<RunAs>,
     declared: &EtcdPaths,
 ) -> Result<Layout, LookError> {
-    let is_read =
-        |how| matches!(how, Deployment::Host | Deployment::Kubeadm | Deployment::Embedded);
-    if !declared.deployment.is_none_or(is_read) {
-        return Ok(Layout::declared(declared));
-    }
-    let limits = ProbeLimits::patient();
-    let found = Box::pin(configuration(connection, run_as, declared, &limits)).await?;
-    Ok(Layout::of(&found, declared))
+    Ok(with_layout(connection, run_as, declared, "etcd", |_, _| Ok(())).await?.0)
+}
+
+/// Like [`layout`], and also returns what `reader` finds with it. A later call with the same `topic` takes one round trip
+/// if nothing has changed.
+///
+/// # Errors
+/// Fails in the same cases as [`configuration`].
+pub async fn with_layout<T>(
+    connection: &dyn Connection,
+    run_as: Option<RunAs>,
+    declared: &EtcdPaths,
+    topic: &'static str,
+    reader: impl Fn(&Answers, &Layout) -> Asked<T>,
+) -> Result<(Layout, T), LookError> {
+    let both = |host: &Answers| {
+        let found = host.as_last_time(topic, || {
+            let layout = read(host, declared)?;
+            reader(host, &layout).map(|value| (layout, value))
+        });
+        // On a host that is not known yet, this saves round trips.
+        if found.is_err() && host.is_first_time(topic) {
+            host.guess(|| reader(host, &likely(host, declared)?));
+        }
+        found
+    };
+    Box::pin(
+        Collector::new(connection, run_as, &ProbeLimits::patient(), &declared.bin_dir).read(both),
+    )
+    .await
 }
 
 /// Returns a unit's files, with the drop-ins that systemd has not loaded yet: they take effect at the next start.

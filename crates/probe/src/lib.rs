@@ -1,6 +1,6 @@
 //! Probes hosts in parallel and builds a [`ClusterStatus`]. Every probe is read-only and has a deadline.
 //!
-//! On each host, the collector and one script (`host.sh`) fetch the local state. Then all members are queried from
+//! On each host, the collector fetches the local state. Then all members are queried from
 //! that host, through a tunnel in the SSH connection, or with etcdctl if its sshd forbids tunnels: see [`EtcdAccess`].
 //! Members that appear only in member lists are queried last. Probe failures are recorded in the status, not returned.
 //! Each member's peer certificate is also presented to the other members: see `peer_trust`.
@@ -9,35 +9,32 @@
 
 mod access;
 mod api;
-mod api_answers;
 mod certificates;
 pub mod collector;
-mod components;
 mod copied;
-pub mod crash;
-mod credentials;
 mod data_dir;
 mod discover;
+mod distributions;
 mod edges;
 mod error;
-mod etcd_files;
 pub mod etcd_json;
 mod etcdctl;
 mod files;
 mod host;
+mod host_tools;
+mod identity;
 mod key_search;
 mod kube;
-mod kube_answers;
 mod kube_layout;
 pub mod kubeconfig_readers;
 mod largest_prefix;
 mod layout;
 mod listening;
-mod log;
+mod local;
 mod manifest;
 mod marks;
+pub mod member;
 mod node;
-mod objects;
 pub mod parts;
 mod past;
 mod peer;
@@ -45,11 +42,8 @@ mod peer_port;
 mod peer_trust;
 pub mod relay;
 mod sample;
-mod script;
 pub mod scrubber;
-mod sections;
 mod server;
-mod shared_scripts;
 mod snapshot;
 mod stored;
 mod tunnel;
@@ -57,13 +51,13 @@ mod tunnel;
 #[cfg(test)]
 mod kube_tests;
 #[cfg(test)]
-mod on_host_tests;
-#[cfg(test)]
 mod tests;
 
 pub use access::EtcdAccess;
-pub use api::ApiServer;
+pub use api::client::client_script;
+pub use api::server::ApiServer;
 pub use certificates::{CertificatePaths, certificate, certificates};
+pub use collector::of_any_length;
 pub use copied::{download, read_copy, save_output};
 pub use discover::discover;
 pub use edges::try_as_kubelet;
@@ -71,18 +65,15 @@ pub use error::AccessError;
 pub use files::describe;
 pub use host::LookError;
 pub use kube_layout::kube_layout;
-pub use layout::{configuration, layout};
+pub use layout::{MOST_BYTES as MOST_FILE_BYTES, configuration, layout, with_layout};
 pub use listening::listening;
-pub use log::blames_data;
 pub use manifest::manifest;
+pub use member::log::blames_data;
 pub use past::{data_directories, stored_objects};
-pub use script::of_any_length;
-pub use server::server_layout;
-pub use shared_scripts::*;
+pub use server::{ServerLayout, server_layout, server_with_tokens};
 pub use stored::progress_of;
 pub use tunnel::with_causes;
 
-use futures_util::FutureExt as _;
 use futures_util::future::{join, join_all};
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexMap;
@@ -296,11 +287,12 @@ async fn observe_host(
             return not_seen(Reach::Unreachable { reason });
         }
     };
-    let (look, kube, was_slow) =
-        scripts(&*connection, run_as.clone(), target, limits, slow, earlier).await;
-    let look = match look {
-        Ok(look) => look,
-        Err(host::LookError::Transport(error)) => return failed(&error),
+    let (read, was_slow) =
+        read_host(&*connection, run_as.clone(), target, limits, slow, earlier).await;
+    let (look, kube) = match read {
+        Ok(both) => both,
+        Err(LookError::Transport(error)) => return failed(&error),
+        Err(LookError::Unanswered(late)) => return (unfinished(late), None),
         Err(error) => return not_seen(Reach::Denied { reason: error.to_string() }),
     };
     let (whole, data_seen) = (look.unanswered.is_empty(), look.data_seen);
@@ -352,32 +344,41 @@ fn too_slow(unanswered: &[String]) -> String {
     format!("the host is too slow: the probe timed out in section `{}`", unanswered.join("`, `"))
 }
 
-/// Runs the etcd and Kubernetes probe scripts in parallel. The last return value is true if the host was slow.
-async fn scripts(
+/// Reads etcd and Kubernetes on a host. The last return value is true if the host was slow.
+async fn read_host(
     connection: &dyn Connection,
     run_as: Option<RunAs>,
     target: &ProbeHost,
     limits: &ProbeLimits,
     slow: &(dyn Fn(&str, Awaited) + Sync),
     earlier: Option<&ClusterStatus>,
-) -> (Result<host::Look, host::LookError>, Option<Result<KubeHost, String>>, bool) {
-    let kube = async {
-        let paths = (target.kube.as_ref()?, &target.paths);
-        if let Some(known) = earlier.and_then(|it| it.hosts.get(&target.name)?.kube()) {
-            return Some(Ok(known.clone()));
-        }
-        Some(kube::look(connection, run_as.clone(), paths, &target.api_servers, limits).await)
-    };
+) -> (Result<(host::Look, Option<Result<KubeHost, String>>), LookError>, bool) {
+    let known =
+        earlier.and_then(|it| it.hosts.get(&target.name)?.kube()).filter(|_| target.kube.is_some());
+    let paths = target.kube.as_ref().filter(|_| known.is_none());
+    let reader = paths
+        .map(|it| kube::Kubernetes::new((it, &target.paths), limits, Some(&target.api_servers)));
     let answered = OnceLock::new();
-    let look = host::look(connection, run_as.clone(), target, limits)
-        .inspect(|_| *answered.get_or_init(|| ()));
-    let mut both = pin!(join(look, kube));
-    if let Ok((look, kube)) = tokio::time::timeout(SLOW, &mut both).await {
-        return (look, kube, false);
+    let mut both = pin!(async {
+        let servers = paths.map_or(&[][..], |_| &target.api_servers);
+        let local = local::read((connection, run_as), target, reader, limits, || {
+            answered.get_or_init(|| ());
+        });
+        let (local, reaches) =
+            join(Box::pin(local), kube::reaches(connection, servers, limits.host / 2)).await;
+        let (look, mut node) = local?;
+        if let Some(Ok(node)) = &mut node {
+            node.reaches = reaches;
+            node.facts.edges.unreachable =
+                kube::unreachable(connection, node, limits.host / 4).await;
+        }
+        Ok((look, known.cloned().map(Ok).or(node.map(|it| it.map_err(|error| error.to_string())))))
+    });
+    if let Ok(read) = tokio::time::timeout(SLOW, &mut both).await {
+        return (read, false);
     }
     slow(&target.name, answered.get().map_or(Awaited::Host, |()| Awaited::Kubernetes));
-    let (look, kube) = both.await;
-    (look, kube, true)
+    (both.await, true)
 }
 
 /// Queries the members' client and peer ports from a host, and adds the results to that host's etcd status.

@@ -3,10 +3,10 @@
 //! A member that started without quorum serves no clients, but still serves its stored member list to peers. The list
 //! in its configuration may be outdated: a static pod manifest names only the members that existed at join time.
 
-use super::credentials::Credentials;
 use super::error::AccessError;
 use super::peer_port;
 use crate::etcd_json;
+use crate::member::credentials::Credentials;
 use rrecover_ssh::Connection;
 use rrecover_state::status::PeerList;
 use std::time::Duration;

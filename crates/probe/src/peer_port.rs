@@ -1,7 +1,7 @@
 //! Sends an HTTP request to a member's peer port, over a new connection tunnelled through SSH.
 
-use super::credentials::Credentials;
 use super::error::AccessError;
+use crate::member::credentials::Credentials;
 use rrecover_ssh::{Connection, TransportError};
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};

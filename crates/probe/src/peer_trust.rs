@@ -8,21 +8,16 @@
 //! If tunnels are forbidden, or TLS fails for a reason unrelated to certificates, the check is repeated with curl or
 //! openssl on the host, because TLS libraries differ in what they accept.
 
-use super::credentials::Credentials;
 use super::peer_port::{self, PeerError};
-use super::sections::Sections;
-use rrecover_base::quote;
-use rrecover_ssh::{Command, Connection, RunAs, TransportError};
+use crate::collector::{Answers, all};
+use crate::host_tools::HostTools;
+use crate::member::credentials::Credentials;
+use rrecover_ssh::{Connection, TransportError};
 use rrecover_state::kube::certificates::day;
 use rrecover_state::status::PeerAnswer;
 use std::time::Duration;
 use tokio_rustls::rustls::pki_types::UnixTime;
 use tokio_rustls::rustls::{AlertDescription as Alert, CertificateError, Error as TlsError};
-
-const SCRIPT: &str = include_str!("peer_trust.sh");
-
-/// Extra time for starting one process per request, which is slow on a loaded host.
-const FOR_PROCESSES: Duration = Duration::from_secs(2);
 
 const LATE: &str = "no answer within";
 const UNKNOWN_AUTHORITY: &str = "the certificate's CA is not trusted by the verifying member";
@@ -62,30 +57,22 @@ pub(super) fn is_worth_a_second_way(error: &PeerError) -> bool {
 }
 
 /// Like [`ask`], but runs curl or openssl on the host, for all URLs at once.
-pub(super) async fn ask_with_programs(
-    connection: &dyn Connection,
-    run_as: Option<RunAs>,
-    urls: &[String],
-    credentials: &Credentials,
-    deadline: Duration,
-) -> Vec<PeerAnswer> {
-    let Credentials { ca_path, certificate_path, key_path, .. } = credentials;
-    let seconds = deadline.as_secs().max(1).to_string();
-    let words = [ca_path, certificate_path, key_path, &seconds].into_iter().chain(urls);
-    let words: Vec<String> = words.map(|word| quote(word)).collect();
-    let command = Command::new(format!("set -- {}\n{SCRIPT}", words.join(" ")))
-        .run_as(run_as)
-        .deadline(deadline + FOR_PROCESSES);
-    let output = connection.run(command).await.map(|output| output.stdout_text());
-    let sections = output
-        .as_ref()
-        .map_err(ToString::to_string)
-        .and_then(|text| Sections::parse(text).map_err(|error| error.to_string()));
-    let answer = |url: &str| match &sections {
-        Ok(sections) => said(sections.lines(url)),
-        Err(reason) => PeerAnswer::NotChecked { reason: reason.clone() },
+pub(super) async fn ask_with_programs(tools: &HostTools<'_>, urls: &[String]) -> Vec<PeerAnswer> {
+    /// The exit status with which a shell says that a command does not exist.
+    const NOT_FOUND: Option<i32> = Some(127);
+    let ask = |host: &Answers, url: &str| {
+        for command in [tools.curl(url, "/version", None), tools.openssl(url, "/version", None)] {
+            let output = host.run(command)?;
+            if output.status != NOT_FOUND {
+                return Ok(said(&output.lines.iter().map(String::as_str).collect::<Vec<_>>()));
+            }
+        }
+        Ok(PeerAnswer::NotChecked { reason: "neither curl nor openssl is on this host".to_owned() })
     };
-    urls.iter().map(|url| answer(url)).collect()
+    let answers = tools.read(|host| all(urls.iter().map(|url| ask(host, url)))).await;
+    answers.unwrap_or_else(|error| {
+        vec![PeerAnswer::NotChecked { reason: error.to_string() }; urls.len()]
+    })
 }
 
 fn judge(text: &str) -> Result<PeerAnswer, PeerError> {

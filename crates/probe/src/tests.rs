@@ -1,121 +1,8 @@
 //! Tests the parts of the probe that need no etcd. `tests/etcd/probe.rs` tests it on real clusters.
 
-use super::host::{Look, LookError};
-use super::log::signs;
-use super::sections::{FrameError, Sections};
+use super::member::log::signs;
 use super::*;
-use rrecover_state::status::{DataContent, DataDir, LogSign, Unit};
-
-fn read(text: &str, data_dir: &str, our_ms: i64) -> Result<Look, LookError> {
-    let content = DataContent::Present { db_bytes: 24_576, revision: None };
-    let data = Some(DataDir { content, ..DataDir::default() });
-    host::read(text, data_dir, our_ms, etcd_files::Inspected { data, ..Default::default() })
-}
-
-/// A host's answer with the lines of one section put in the place of what stands there.
-fn answer(section: &str, lines: &str) -> String {
-    let defaults = [
-        ("begin", "|1000 500000000\n"),
-        ("user", "|0\n"),
-        ("unit", "|LoadState=loaded\n|ActiveState=active\n|UnitFileState=enabled\n"),
-        ("config", "|ETCD_NAME=etcd1\n"),
-        ("tools", "|etcd 3.5.16\n"),
-        ("database", ""),
-        ("log", ""),
-        ("end", "|1002 500000000\n"),
-    ];
-    defaults
-        .into_iter()
-        .flat_map(|(name, default)| {
-            ["== ", name, "\n", if name == section { lines } else { default }]
-        })
-        .collect()
-}
-
-fn seen(section: &str, lines: &str) -> EtcdHost {
-    read(&answer(section, lines), "/var/lib/etcd", 0).unwrap().etcd
-}
-
-#[test]
-fn an_answer_that_ends_too_early_is_no_answer() {
-    let whole = answer("", "");
-    let cut = whole.split("== end").next().unwrap();
-    assert_eq!(Sections::parse(cut).unwrap_err(), FrameError::Short);
-    assert_eq!(Sections::parse("").unwrap_err(), FrameError::Short);
-}
-
-#[test]
-fn a_line_that_is_not_ours_is_no_answer() {
-    let greeted = format!("Welcome to host1\n{}", answer("", ""));
-    assert_eq!(
-        Sections::parse(&greeted).unwrap_err(),
-        FrameError::Foreign("Welcome to host1".to_owned())
-    );
-    let inside = answer("tools", "etcd 3.5.16\n");
-    assert!(matches!(Sections::parse(&inside), Err(FrameError::Foreign(_))));
-}
-
-#[test]
-fn a_host_where_we_are_not_root_is_not_looked_at() {
-    let error = read(&answer("user", "|1000\n"), "/var/lib/etcd", 0).unwrap_err();
-    assert!(matches!(error, LookError::NotRoot(_)));
-    assert!(error.to_string().contains("uid 1000"), "{error}");
-}
-
-#[test]
-fn the_clock_is_compared_in_the_middle_of_the_round_trip() {
-    let look = read(&answer("", ""), "/var/lib/etcd", 1_000_000).unwrap();
-    assert_eq!(look.clock_offset_ms, Some(1_001_500 - 1_000_000));
-    let busybox = answer("begin", "|1000 %N\n");
-    assert_eq!(read(&busybox, "/x", 1_000_000).unwrap().clock_offset_ms, Some(1_250));
-    let none = answer("begin", "");
-    assert_eq!(read(&none, "/x", 0).unwrap().clock_offset_ms, None);
-}
-
-#[test]
-fn units_are_what_systemd_says() {
-    let unit = |load: &str, active: &str| {
-        seen("unit", &format!("|LoadState={load}\n|ActiveState={active}\n|UnitFileState=\n")).unit
-    };
-    assert_eq!(unit("loaded", "active"), Unit::Active);
-    assert_eq!(unit("loaded", "activating"), Unit::Activating);
-    assert_eq!(unit("loaded", "deactivating"), Unit::Active);
-    assert_eq!(unit("loaded", "failed"), Unit::Failed);
-    assert_eq!(unit("loaded", "inactive"), Unit::Inactive);
-    assert_eq!(unit("not-found", "inactive"), Unit::Absent);
-    // The unit's file is gone, but its process still runs.
-    assert_eq!(unit("not-found", "active"), Unit::Active);
-    assert_eq!(seen("unit", "").unit, Unit::Absent);
-    assert!(seen("", "").enabled);
-    assert!(!seen("unit", "|ActiveState=active\n|UnitFileState=disabled\n").enabled);
-    assert_eq!(seen("unit", "|ActiveState=activating\n|MainPID=42\n|age 3\n").running_for, Some(3));
-    assert_eq!(seen("unit", "|ActiveState=failed\n|MainPID=0\n").running_for, None);
-}
-
-#[test]
-fn data_that_nothing_runs_on_shows_its_revision() {
-    let revision = |lines: &str| match seen("database", lines).data.content {
-        DataContent::Present { revision, .. } => revision,
-        other => panic!("{other:?}"),
-    };
-    let status = r#"|{"hash":1,"revision":31,"totalKey":38,"totalSize":24576}"#;
-    assert_eq!(revision(&format!("{status}\n")), Some(31));
-    assert_eq!(revision("|Error: not a database\n"), None);
-    assert_eq!(revision(""), None);
-}
-
-#[test]
-fn the_quota_is_what_the_settings_say_or_etcds_default() {
-    let quota = |lines: &str| {
-        let text = answer("config", lines);
-        read(&text, "/var/lib/etcd", 0).unwrap().quota
-    };
-    assert_eq!(quota("|ETCD_NAME=etcd1\n"), 2 << 30);
-    assert_eq!(quota("|ETCD_QUOTA_BACKEND_BYTES=0\n"), 2 << 30);
-    assert_eq!(quota("|ETCD_QUOTA_BACKEND_BYTES=8589934592\n"), 8 << 30);
-    assert_eq!(quota("|ETCD_QUOTA_BACKEND_BYTES=-1\n"), 0, "there is none");
-    assert_eq!(read(&answer("", ""), "/x", 0).unwrap().quota, 2 << 30);
-}
+use rrecover_state::status::LogSign;
 
 #[test]
 fn log_lines_are_known_by_what_etcd_writes() {
@@ -177,19 +64,6 @@ fn what_was_logged_before_etcd_came_up_is_history() {
 }
 
 #[test]
-fn a_private_key_cannot_be_printed() {
-    let pem = "|-----BEGIN RSA PRIVATE KEY-----\n|c2VjcmV0\n";
-    let text = format!(
-        "== user\n|0\n== client\n|/c/ca.pem\n|/c/a.pem\n|/c/a-key.pem\n== client_ca\n|A\n\
-         == client_certificate\n|B\n== client_key\n{pem}== end\n"
-    );
-    let look = read(&text, "/var/lib/etcd", 0).unwrap();
-    let key = look.credentials.as_ref().unwrap().key.expose();
-    assert!(key.starts_with("-----BEGIN RSA PRIVATE KEY-----\nc2Vj"));
-    assert!(!format!("{look:?}").contains("c2Vj"));
-}
-
-#[test]
 fn what_no_host_answers_to_is_off_and_what_refuses_is_not() {
     let (host, address) = ("h".to_owned(), "h:22".to_owned());
     let off = TransportError::Unreachable { host: host.clone(), address, reason: "x".to_owned() };
@@ -215,7 +89,7 @@ async fn look_at(paths: EtcdPaths, etcd: bool) -> host::Look {
     };
     let host = rrecover_ssh::LocalConnection::new("node1");
     let limits = ProbeLimits { host: Duration::from_secs(60), ..ProbeLimits::default() };
-    super::host::look(&host, None, &target, &limits).await.unwrap()
+    Box::pin(local::read((&host, None), &target, None, &limits, || ())).await.unwrap().0
 }
 
 #[cfg(feature = "test-hosts")]

@@ -1,8 +1,8 @@
 //! Calls etcd's gRPC API through the SSH connection, without starting a process or opening a port on the host.
 
-use super::credentials::Credentials;
 use super::error::AccessError;
 use crate::etcd_json::alarm_in_error;
+use crate::member::credentials::Credentials;
 use rrecover_etcd_api::{Client, RangeRequest, StatusResponse};
 use rrecover_ssh::{BoxStream, Connection, TransportError};
 use rrecover_state::status::{Member, MemberView};

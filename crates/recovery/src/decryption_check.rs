@@ -8,14 +8,15 @@ use rrecover_backup::{Temporary, files_in, manifest_of};
 use rrecover_base::error::{Failure, Kind};
 use rrecover_base::etcd_data::SnapshotFile;
 use rrecover_base::quote;
+use rrecover_base::redact::Secret;
 use rrecover_decisions::decision::{Action, Decision};
 use rrecover_formats::snapshot_file::bolt::{BoltError, Database};
 use rrecover_formats::{kube_object, sqlite};
-use rrecover_probe::server_layout;
-use rrecover_shell::{PREAMBLE, variables};
+use rrecover_probe::server_with_tokens;
 use rrecover_ssh::{Output, Pool};
 use rrecover_state::kube::encryption;
 use rrecover_state::kube::encryption::{IDENTITY, Rules};
+use rrecover_state::kube::last_ran::digest;
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::repair::{REPAIR, RepairAction};
 use rrecover_state::status::ClusterStatus;
@@ -133,23 +134,35 @@ async fn other_tokens(
         if !joins && decision.etcd.retire.contains(name) {
             continue;
         }
-        let inputs =
-            variables(&[("unit", &*server.unit), ("joins", if joins { "yes" } else { "no" })]);
-        let script =
-            [PREAMBLE, &inputs, &server_layout(), include_str!("decryption_check.sh")].concat();
-        let tokens = output(pool, name, script).await.map_or_default(|it| it.stdout_text());
-        let fits =
-            |names: &str| names.split(' ').any(|name| needed.bootstrap.iter().any(|it| it == name));
-        if needed.is_encrypted && tokens.lines().any(|it| it == "plain") {
+        let read = async {
+            server_with_tokens(&*pool.connect(name).await?, pool.run_as(name), &server.unit).await
+        };
+        let Ok((layout, [own, stored])) = read.await else {
+            causes.push(format!("the token of {name} cannot be read"));
+            continue;
+        };
+        let fits = |token: &Secret| {
+            bootstrap_keys(token.expose()).iter().any(|it| needed.bootstrap.contains(it))
+        };
+        if needed.is_encrypted && !layout.encrypts {
             causes.push(format!(
                 "the data has encrypted Secrets, but {name} has encryption turned off"
             ));
         }
-        if !tokens.lines().filter(|it| *it != "plain").all(fits) {
+        // A server that joins the restored one also uses the token that it has stored.
+        if !own.iter().chain(stored.iter().filter(|_| joins)).all(fits) {
             causes.push(format!("the data is encrypted with another token than that of {name}"));
         }
     }
     causes
+}
+
+/// Returns the names that a token's key may have in the datastore. A server also migrates the keys that old versions
+/// derived from the whole token, or from none.
+fn bootstrap_keys(token: &str) -> [String; 3] {
+    let credentials = token.strip_prefix("K10").and_then(|it| it.split_once("::")).map(|it| it.1);
+    let password = credentials.map_or(token, |it| it.split_once(':').map_or(it, |it| it.1));
+    [password, token, ""].map(|it| format!("/bootstrap/{:.12}", digest(it)))
 }
 
 /// Describes what each API server's configuration lacks. One that cannot be read is a fault of its own.

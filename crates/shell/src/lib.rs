@@ -1,4 +1,4 @@
-//! Builds the shell code that probes and steps start with: a layout as variables, and the functions that locate etcd.
+//! Builds the shell code that steps start with: a layout as variables, and the functions that they share.
 
 pub mod adapt;
 mod registry;
@@ -8,10 +8,10 @@ pub use registry::Scripts;
 use rrecover_base::quote;
 use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::env_file::EnvFile;
-use rrecover_state::layout::{KubeLayout, Layout, parent};
+use rrecover_state::layout::{KEPT_BINARIES, KubeLayout, Layout};
 use rrecover_state::paths::{Deployment, EtcdPaths};
 
-/// The shell script that finds etcd's configuration, certificates, binaries and state on a host. It writes nothing.
+/// Defines the shell functions that follow etcd's process, manifest and binaries. It writes nothing.
 const ON_HOST: &str = include_str!("on_host.sh");
 
 /// Defines the shell functions that supply etcd's binaries where they are only in an image.
@@ -25,6 +25,12 @@ pub const CA: &str = include_str!("ca.sh");
 
 /// Defines the shell function `is_main_process`, which recognizes the process that a container was started with.
 pub const MAIN_PROCESS: &str = include_str!("main_process.sh");
+
+/// Defines the shell function `request`, which asks the host's API server with curl.
+pub const REQUEST: &str = include_str!("request.sh");
+
+/// Defines the shell functions that stop the containers of a server. They need the `server_*` variables.
+pub const SERVER_PODS: &str = include_str!("server_pods.sh");
 
 /// Sets `PATH` and the runtime's socket from the layout's variables, as far as these are set.
 pub const PREAMBLE: &str = include_str!("preamble.sh");
@@ -41,52 +47,63 @@ pub fn for_kubernetes(layout: &KubeLayout) -> String {
     variables(&layout.variables()) + PREAMBLE
 }
 
-/// Returns a shell script that locates etcd at the inventory's paths. `host` is the host's inventory name.
-pub fn for_declared_etcd(paths: &EtcdPaths, host: &str) -> String {
-    for_etcd(&Layout::declared(paths), paths, host)
-}
-
-/// Returns a shell script that locates etcd using its layout. `host` is the host's inventory name. Code appended
-/// to the script may use `setting NAME`, `$unit`, `$cert_dir` and `$wal_dir`.
+/// Returns the start of a script that works with etcd. `host` is the host's inventory name. Code appended to it may use
+/// `setting NAME`, `find_client_certificate`, the functions of `on_host.sh`, and these variables, which are named after
+/// the fields of [`Layout`] and its [`Installation`](rrecover_state::layout::Installation).
 pub fn for_etcd(layout: &Layout, declared: &EtcdPaths, host: &str) -> String {
-    let mut settings = EnvFile::default();
-    for (key, setting) in &layout.settings {
-        settings.set(key, &setting.value);
-    }
-    let kube = layout.kubernetes.clone().unwrap_or_else(|| Box::new(declared.into()));
-    let of_pod = layout.pod_settings();
-    let pod_ca = layout.pod().and_then(|pod| pod.etcd_paths().swap_remove("ETCD_TRUSTED_CA_FILE"));
-    let pod_cert_dir = pod_ca.as_ref().and_then(|ca| ca.strip_suffix("/ca.crt")).map(str::to_owned);
-    let etcd = layout.binaries.get("etcd").filter(|_| layout.has_member() && !layout.in_container);
-    let is_embedded = declared.deployment == Some(Deployment::Embedded);
+    let etcd = &*layout.installation;
+    let settings = etcd.settings.as_ref().map_or_default(EnvFile::pairs).into_iter();
+    let settings: String = settings
+        .flat_map(|(key, value)| {
+            ["\t".to_owned(), key, "=".to_owned(), value.replace(['\t', ' '], "")]
+        })
+        .collect();
+    let flag = |is_set, word| if is_set { word } else { "" };
     let inputs = [
-        ("deployment", declared.deployment.map_or("", Deployment::name)),
-        ("unit", &layout.unit),
-        ("env_file", if is_embedded { &layout.members_file } else { &declared.env_file }),
-        ("cert_dir", &layout.cert_dir),
-        ("manifest", &layout.manifest(declared)),
-        ("pod_cert_dir", &pod_cert_dir.unwrap_or_else(|| format!("{}/etcd", kube.kube_cert_dir))),
-        (
-            "pod_settings",
-            &of_pod.iter().flat_map(|(key, value)| [key, "=", value, "\n"]).collect::<String>(),
-        ),
-        ("pod_image", layout.pod().map_or("", |pod| &pod.image)),
-        ("image_bin_dir", defaults::BIN_DIR),
-        ("usual_url", &format!("https://127.0.0.1:{}", defaults::ETCD_CLIENT_PORT)),
-        ("host", host),
-        ("instance", &declared.unit),
-        ("client_cert_dir", &declared.cert_dir),
-        ("configured", &settings.render()),
+        ("deployment", etcd.deployment.map_or("", Deployment::name)),
+        ("pod", flag(etcd.is_pod, "pod")),
+        ("has_operator", flag(etcd.has_operator, "yes")),
+        ("unit", &etcd.unit),
+        ("instance", &etcd.instance),
+        ("server_etcd_unit", &etcd.own_unit),
+        ("kubelet_unit", &etcd.kubelet_unit),
+        ("env_file", &etcd.env_file),
         ("configured_by", &layout.files.join(" ")),
+        ("etcd_settings", &settings),
+        ("manifest", &etcd.manifest),
+        ("stopped_manifest", &etcd.stopped_manifest),
+        ("pod_logs", &if etcd.logs_as_pod() { etcd.pod_logs.join(" ") } else { String::new() }),
+        ("cert_dir", &layout.cert_dir),
+        ("pod_cert_dir", &etcd.pod_cert_dir),
         ("configured_data", &layout.data_dir),
         ("wal_dir", layout.wal_dir.as_deref().unwrap_or_default()),
-        ("etcd_bin_dir", etcd.map_or("", |path| parent(path))),
+        ("etcd_bin_dir", layout.etcd_bin_dir().unwrap_or_default()),
+        ("etcd_image", &etcd.image),
+        ("image", etcd.own_image()),
+        ("image_version", etcd.image_version()),
+        ("image_bin_dir", defaults::BIN_DIR),
+        ("kept_programs", KEPT_BINARIES),
+        ("usual_url", &format!("https://127.0.0.1:{}", defaults::ETCD_CLIENT_PORT)),
+        ("host", host),
     ];
-    for_kubernetes(&kube)
+    for_kubernetes(&layout.kubernetes_or(declared))
         + &variables(&inputs)
-        + &adapt::etcd()
+        + &client_certificate(layout)
         + CA
         + ON_HOST
         + IMAGE
         + ETCD_BINARIES
+}
+
+/// Defines `find_client_certificate`, which sets `client_ca`, `client_certificate` and `client_key` to the first files
+/// that exist by then.
+fn client_certificate(layout: &Layout) -> String {
+    let etcd = &layout.installation;
+    // A server that is starting has yet to write the configuration that names these.
+    let of_server = ["server-ca.crt", "server-client.crt", "server-client.key"]
+        .map(|it| format!("{}/{it}", layout.cert_dir));
+    let candidates = etcd.clients.iter().chain(etcd.is(Deployment::Embedded).then_some(&of_server));
+    let attempts = candidates
+        .map(|paths| format!("usable {} || ", paths.each_ref().map(|it| quote(it)).join(" ")));
+    format!("find_client_certificate() {{ {}false; }}\n", attempts.collect::<String>())
 }

@@ -2,15 +2,11 @@
 
 use rrecover_state::distribution::Distribution;
 
-/// A distribution's scripts. The first four run on the hosts of every distribution, and test whether they apply.
+/// A distribution's scripts. The first two run on the hosts of every distribution, and test whether they apply.
 #[derive(Debug)]
 pub struct Scripts {
-    /// Adapts how etcd is found on a host.
-    pub(crate) etcd: Option<&'static str>,
-    /// Adapts how Kubernetes is found on a host.
-    pub(crate) kubernetes: Option<&'static str>,
-    /// Locates its server's files and datastore; the probe's `server_layout.sh` lists the variables.
-    pub(crate) server: Option<&'static str>,
+    /// Gives a host what its server needs to start.
+    pub(crate) prepare: Option<&'static str>,
     /// Adds its files and binaries to a backup.
     pub(crate) backup: Option<&'static str>,
     /// Prints a snapshot for a backup, in place of etcd's own.
@@ -23,56 +19,36 @@ pub struct Scripts {
 
 impl Scripts {
     /// No script.
-    const NONE: Self = Self {
-        etcd: None,
-        kubernetes: None,
-        server: None,
-        backup: None,
-        snapshot: None,
-        restore: None,
-        salvage: None,
-    };
+    const NONE: Self =
+        Self { prepare: None, backup: None, snapshot: None, restore: None, salvage: None };
 
     /// Returns the scripts of a distribution.
     pub fn of(distribution: Distribution) -> Self {
         match distribution {
-            Distribution::Kubespray => Self::NONE,
+            Distribution::Kubespray | Distribution::Rke1 => Self::NONE,
             Distribution::OpenShift4 => Self {
-                etcd: Some(include_str!("openshift4/etcd.sh")),
-                kubernetes: Some(include_str!("openshift4/kubernetes.sh")),
                 snapshot: Some(include_str!("openshift4/snapshot.sh")),
                 backup: Some(include_str!("openshift4/backup.sh")),
                 ..Self::NONE
             },
-            Distribution::Okd3 => Self {
-                etcd: Some(include_str!("okd3/etcd.sh")),
-                kubernetes: Some(include_str!("okd3/kubernetes.sh")),
-                backup: Some(include_str!("okd3/backup.sh")),
-                ..Self::NONE
-            },
-            Distribution::Rke1 => Self { etcd: Some(include_str!("rke1/etcd.sh")), ..Self::NONE },
+            Distribution::Okd3 => {
+                Self { backup: Some(include_str!("okd3/backup.sh")), ..Self::NONE }
+            }
             Distribution::K3s => Self {
-                server: Some(include_str!("k3s/server.sh")),
                 backup: Some(include_str!("k3s/backup.sh")),
                 salvage: Some(include_str!("k3s/salvage.sh")),
                 ..Self::NONE
             },
             Distribution::Rke2 => Self {
-                etcd: Some(include_str!("rke2/etcd.sh")),
-                server: Some(include_str!("rke2/server.sh")),
+                prepare: Some(include_str!("rke2/prepare.sh")),
                 backup: Some(include_str!("rke2/backup.sh")),
                 ..Self::NONE
             },
-            Distribution::MicroShift => Self {
-                etcd: Some(include_str!("microshift/etcd.sh")),
-                server: Some(include_str!("microshift/server.sh")),
-                backup: Some(include_str!("microshift/backup.sh")),
-                ..Self::NONE
-            },
+            Distribution::MicroShift => {
+                Self { backup: Some(include_str!("microshift/backup.sh")), ..Self::NONE }
+            }
             Distribution::K0s => Self {
-                etcd: Some(include_str!("k0s/etcd.sh")),
                 restore: Some(include_str!("k0s/restore.sh")),
-                server: Some(include_str!("k0s/server.sh")),
                 backup: Some(include_str!("k0s/backup.sh")),
                 ..Self::NONE
             },

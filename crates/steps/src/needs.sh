@@ -1,9 +1,9 @@
 # shellcheck shell=sh
 # Prints a line for each need of a plan that this host does not meet. Read-only. Requires on_host.sh.
 : inputs "${config_dir-} ${configured_by-} ${data_parent-} ${deployment-} ${env_file-} ${joins-} ${kube_cert_dir-}"
-: inputs "${kubeconfig-} ${pod-} ${unit-} ${wal_dir-} ${kubeadm_files-}"
+: inputs "${kubeconfig-} ${pod-} ${unit-} ${wal_dir-} ${kubeadm_files-} ${etcd_settings-}"
 
-: "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${configured_by?}" "${wal_dir?}"
+: "${deployment?}" "${pod?}" "${unit?}" "${env_file?}" "${etcd_settings?}" "${configured_by?}" "${wal_dir?}"
 # The directory that the data is renamed in; empty if there is no data to move.
 : "${data_parent?}"
 # "yes" on a host that gets its configuration from a peer.
@@ -34,7 +34,7 @@ need_movable_data() {
 
 need_configuration() {
 	case $deployment in host | '') ;; *) return 0 ;; esac
-	[ "$joins" = yes ] || [ -n "$(settings 2>/dev/null)" ] || echo "etcd has no configuration in its unit or in $env_file"
+	[ "$joins" = yes ] || [ -n "$etcd_settings" ] || echo "etcd has no configuration in its unit or in $env_file"
 	for file in ${configured_by:-$env_file}; do
 		# Skip files that are never changed: a package's unit, and files without the member's identity.
 		case $file in /lib/* | /usr/lib/*) continue ;; esac
@@ -46,9 +46,9 @@ need_configuration() {
 
 need_unit() {
 	[ "$deployment$pod$joins" = hostno ] || return 0
-	case $(service_state) in
-	*LoadState=masked*) echo "the unit \`$unit\` is masked" ;;
-	*LoadState=not-found*) echo "there is no unit \`$unit\`" ;;
+	case $(unit_property "$unit" LoadState) in
+	masked) echo "the unit \`$unit\` is masked" ;;
+	not-found) echo "there is no unit \`$unit\`" ;;
 	esac
 }
 

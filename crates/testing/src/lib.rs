@@ -9,5 +9,6 @@
 pub mod containerd;
 pub mod etcd;
 mod local;
+pub mod virtual_host;
 
 pub use local::{completed, fake_host, free_port, newest_etcd, write_script};

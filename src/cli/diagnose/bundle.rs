@@ -13,6 +13,7 @@ use rrecover_recovery::Session;
 use rrecover_recovery::catalog::built_in_text;
 use rrecover_report::Style;
 use rrecover_ssh::{Command, Pool};
+use rrecover_state::layout::Layout;
 use rrecover_state::status::HostStatus;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
@@ -83,10 +84,8 @@ fn log_scripts(
     let mut scripts = Vec::new();
     if let Some(etcd) = &seen.etcd {
         let paths = session.paths(host)?;
-        let found = etcd.layout.as_ref().map_or_else(
-            || rrecover_shell::for_declared_etcd(&paths, host),
-            |it| rrecover_shell::for_etcd(it, &paths, host),
-        );
+        let layout = etcd.layout.as_deref().cloned().unwrap_or_else(|| Layout::declared(&paths));
+        let found = rrecover_shell::for_etcd(&layout, &paths, host);
         scripts.push(("etcd".to_owned(), found + "\netcd_log 15"));
     }
     if let Some(kube) = seen.kube() {

@@ -26,6 +26,7 @@ use super::{Host, Twin, TwinError};
 use read::{Take, answers};
 use rrecover_base::quote;
 use rrecover_clients::kubectl::CLIENT;
+use rrecover_probe::{LookError, client_script};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
 use rrecover_state::kube::paths::KubePaths;
@@ -130,12 +131,18 @@ impl Living<'_> {
         stdin: Input,
         stdout: Sink,
     ) -> Result<Output, TransportError> {
-        // If the host does not answer, the command fails too, and says why.
-        let layout = self.host.kube_layout(self.etcd, self.kube).await;
-        let layout = layout
-            .unwrap_or_else(|_| Box::new(KubeLayout::declared(self.kube, &self.etcd.bin_dir)));
-        let settings =
-            format!("{}limit={}\n", rrecover_shell::for_kubernetes(&layout), DEADLINE.as_secs());
+        let declared = KubeLayout::declared(self.kube, &self.etcd.bin_dir);
+        let start = client_script(
+            &*self.host.connection,
+            self.host.run_as.clone(),
+            &declared,
+            &self.etcd.unit,
+        );
+        let start = Box::pin(start).await.map_err(|error| match error {
+            LookError::Transport(error) => error,
+            other => TransportError::Local { what: "the probe".into(), reason: other.to_string() },
+        })?;
+        let settings = format!("{start}limit={}\n", DEADLINE.as_secs());
         let inside = quote(&format!("{settings}{CLIENT}{script}"));
         let command = Command::new(format!("exec unshare --mount --pid --fork sh -c {inside}"))
             .run_as(self.host.run_as.clone())

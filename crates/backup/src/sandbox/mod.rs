@@ -13,10 +13,10 @@ pub use control_plane::{ControlPlane, Replayed, Source};
 
 use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
-use rrecover_base::quote;
+use rrecover_base::redact::Secret;
 use rrecover_clients::SCRATCH_ETCD;
 use rrecover_probe::relay::Piped;
-use rrecover_probe::server_layout;
+use rrecover_probe::{LookError, server_with_tokens};
 use rrecover_shell::{CA, IMAGE, PREAMBLE, variables};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
@@ -99,10 +99,9 @@ impl Twin {
         from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
         let name = host.connection.host();
-        let layout = host
-            .kube_layout(etcd, kube)
-            .await
-            .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
+        let (layout, of_etcd) =
+            tokio::try_join!(host.kube_layout(etcd, kube), host.layout(etcd))
+                .map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
         let preamble = rrecover_shell::for_kubernetes(&layout);
         let (etcd_bytes, binaries): (_, Box<dyn AsyncRead + Send + Unpin>) = match borrowed {
             Some(borrowed) => {
@@ -115,7 +114,7 @@ impl Twin {
             }
             None => (0, Box::new(tokio::io::empty())),
         };
-        let script = script(name, etcd, layout, (etcd_bytes, material));
+        let script = script(name, (etcd, of_etcd), layout, (etcd_bytes, material));
         let length = etcd_bytes + material.files + material.snapshot;
         Self::start(host, (preamble, script), length, binaries.chain(from)).await
     }
@@ -129,11 +128,27 @@ impl Twin {
         from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
         let material = Material { files: 0, snapshot: bytes, host_keys: false };
-        let located = format!("locate_server {}\nprepare_sandbox\n", quote(unit));
-        let script =
-            [PREAMBLE, &server_layout(), own, &located, &settings(0, material, own), START]
-                .concat();
-        Self::start(host, (PREAMBLE.to_owned(), script), bytes, from).await
+        let found = server_with_tokens(&*host.connection, host.run_as.clone(), unit).await;
+        let failed = |error: LookError| TwinError::Host {
+            host: host.connection.host().to_owned(),
+            reason: error.to_string(),
+        };
+        let (server, [token, _]) = found.map_err(failed)?;
+        let script = [
+            PREAMBLE,
+            &server.variables(),
+            own,
+            "prepare_sandbox\n",
+            &settings(0, material, own),
+            START,
+        ]
+        .concat();
+        let line = Secret::new(format!(
+            "{}\n",
+            token.as_ref().map_or("", Secret::expose).replace('\n', "")
+        ));
+        let (line, length) = (line.expose().as_bytes(), line.expose().len() as u64);
+        Self::start(host, (PREAMBLE.to_owned(), script), length + bytes, line.chain(from)).await
     }
 
     async fn start(
@@ -221,7 +236,7 @@ impl Drop for Twin {
 
 fn script(
     host: &str,
-    etcd: &EtcdPaths,
+    (etcd, layout): (&EtcdPaths, Layout),
     kube: Box<KubeLayout>,
     (etcd_bytes, material): (u64, Material),
 ) -> String {
@@ -232,11 +247,8 @@ fn script(
         ("server_image", server.image.clone()),
         ("server_version", server.version().unwrap_or_default().to_owned()),
     ];
-    rrecover_shell::for_etcd(
-        &Layout { kubernetes: Some(kube), ..Layout::declared(etcd) },
-        etcd,
-        host,
-    ) + &variables(&of_pod)
+    rrecover_shell::for_etcd(&Layout { kubernetes: Some(kube), ..layout }, etcd, host)
+        + &variables(&of_pod)
         + &settings(etcd_bytes, material, "")
         + HOST
         + START

@@ -9,9 +9,12 @@ pub use view::{View, has_peer, label};
 use rrecover_base::quote;
 use rrecover_playbook::modules::host_script::{HostScript, given, path_or};
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
+use rrecover_probe::collector::{Answers, Asked, Collector};
 use rrecover_probe::etcd_json::{self, JsonError, MemberList};
-use rrecover_probe::{self as probe};
+use rrecover_probe::member::{self, State};
+use rrecover_probe::{self as probe, ProbeLimits};
 use rrecover_ssh::Output;
+use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::layout::Layout;
 use rrecover_state::paths::{Deployment, EtcdPaths, env_file};
 use rrecover_state::status::Member;
@@ -110,6 +113,39 @@ pub async fn layout(context: &Context, args: &Args) -> Result<Layout, ModuleErro
     Ok(probe::layout(&*context.connection, context.run_as.clone(), &declared).await?)
 }
 
+/// Like [`layout`], and also returns what `reader` finds with it. See [`probe::with_layout`].
+pub async fn with_layout<T>(
+    context: &Context,
+    args: &Args,
+    topic: &'static str,
+    reader: impl Fn(&Answers, &Layout) -> Asked<T>,
+) -> Result<(Layout, T), ModuleError> {
+    let declared = paths(context, args)?;
+    Ok(probe::with_layout(&*context.connection, context.run_as.clone(), &declared, topic, reader)
+        .await?)
+}
+
+/// Whether the etcd with this layout runs on the task's host.
+pub async fn state(context: &Context, layout: &Layout) -> Result<State, ModuleError> {
+    read(context, "state", |host| member::state(host, &layout.installation)).await
+}
+
+/// Returns the value of `reader` on the task's host. A later call with the same `topic` takes one round trip if nothing
+/// has changed.
+pub async fn read<T>(
+    context: &Context,
+    topic: &'static str,
+    reader: impl Fn(&Answers) -> Asked<T>,
+) -> Result<T, ModuleError> {
+    let (limits, bin_dir) = (
+        ProbeLimits::patient(),
+        path_or(context, &Args::default(), "bin_dir", "bin_dir", defaults::BIN_DIR)?,
+    );
+    let mut collector =
+        Collector::new(&*context.connection, context.run_as.clone(), &limits, &bin_dir);
+    Ok(Box::pin(collector.read(|host| host.as_last_time(topic, || reader(host)))).await?)
+}
+
 /// The directory of the host's certificates.
 pub fn cert_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
     path_or(context, args, "cert_dir", "etcd_cert_dir", DEFAULT_CERT_DIR)
@@ -118,6 +154,7 @@ pub fn cert_dir(context: &Context, args: &Args) -> Result<String, ModuleError> {
 /// The client of one host, pointed at one endpoint.
 pub struct Etcdctl<'a> {
     context: &'a Context,
+    args: Args,
     client: HostScript,
 }
 
@@ -135,7 +172,7 @@ impl<'a> Etcdctl<'a> {
     ) -> Result<Self, ModuleError> {
         let client =
             on_host.set("endpoint", &given(args, "endpoint")?.unwrap_or_default()).then(CLIENT);
-        Ok(Self { context, client })
+        Ok(Self { context, args: args.clone(), client })
     }
 
     /// A script that may use the client.
@@ -205,8 +242,9 @@ impl<'a> Etcdctl<'a> {
     ) -> Result<View, ModuleError> {
         let begun = Instant::now();
         let (mut accepted, mut reign) = (0, None);
+        let mut relocated = None;
         loop {
-            let reason = match self.view().await? {
+            let reason = match relocated.as_ref().unwrap_or(self).view().await? {
                 Ok(view) => match good(&view) {
                     Ok(()) => {
                         accepted = if reign == view.reign() { accepted + 1 } else { 1 };
@@ -218,12 +256,18 @@ impl<'a> Etcdctl<'a> {
                     }
                     Err(reason) => Some(reason),
                 },
-                Err(answer) => Some(answer.to_string()),
+                Err(answer) => {
+                    // The certificate may be known only from an etcd that has started since.
+                    if answer.to_string().starts_with("found no etcd client certificate") {
+                        relocated = Some(Self::new(self.context, &self.args).await?);
+                    }
+                    Some(answer.to_string())
+                }
             };
             if let Some(reason) = reason {
                 accepted = 0;
                 if let Some(watch) = &mut watch {
-                    watch.check(self).await?;
+                    watch.check(self.context).await?;
                 }
                 if begun.elapsed() + POLL > deadline {
                     return Err(ModuleError::Failed(format!(

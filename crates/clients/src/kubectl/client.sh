@@ -1,7 +1,6 @@
 # shellcheck shell=sh
-# Defines `client`, which runs kubectl on a control plane. The caller sets limit and the layout's variables.
-: inputs "${api_host-} ${api_port-} ${bin_dir-} ${kubeconfig-} ${limit-} ${old_client-} ${other_kubeconfig-}"
-: inputs "${kubectl-} ${own_kubeconfig-}"
+# Defines `client`, which runs kubectl on a control plane. The caller sets limit, and the variables of `client_script`.
+: inputs "${api_host-} ${api_port-} ${bin_dir-} ${kubeconfig-} ${kubectl-} ${limit-} ${old_client-} ${tls_server_name-}"
 
 unset KUBECONFIG
 # The operator's kuberc preferences must not change the meaning of these commands.
@@ -9,11 +8,6 @@ export KUBERC=off
 # A third of its start is garbage collection.
 export GOGC=400
 
-# The `kubernetes.sh` of a distribution may have set own_kubeconfig, other_kubeconfig and old_client.
-kubeconfig=${own_kubeconfig:-$kubeconfig}
-[ -e "$kubeconfig" ] || [ ! -e "${other_kubeconfig-}" ] || kubeconfig=$other_kubeconfig
-
-kubectl=${kubectl:-kubectl}
 command -v "${kubectl%% *}" >/dev/null 2>&1 || {
 	echo "rrecover: there is no kubectl in $bin_dir, nor in PATH" >&2
 	exit 1
@@ -25,7 +19,6 @@ command -v "${kubectl%% *}" >/dev/null 2>&1 || {
 
 # Always use this host's API server, because admin.conf may point at a dead control plane. kubeadm's serving
 # certificate is valid for `kubernetes`, not 127.0.0.1. An unusable cache directory keeps kubectl from writing files.
-tls_server_name=$(sed -n 's/^ *tls-server-name: *//p' "$kubeconfig")
 client() {
 	if [ -n "${old_client-}" ]; then
 		# An old kubectl lacks most of these options. A read-only HOME keeps it from writing files.

@@ -15,29 +15,21 @@ pub use node::{Node, Taint};
 pub use pod::{Pod, labels};
 
 use crate::etcdctl;
-use crate::kube_layout::kube_script;
+use crate::kube_layout::declared;
 use jiff::Timestamp;
 use rrecover_base::quote;
 use rrecover_playbook::modules::args::wrong;
 use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Args, Context, ModuleError, Parameter};
-use rrecover_probe::{REQUEST, server_layout};
-use rrecover_shell::adapt;
+use rrecover_probe::client_script;
+use rrecover_shell::REQUEST;
 use rrecover_ssh::{Input, Output};
-use rrecover_state::distribution::Distribution;
 use serde_json::Value;
 use std::time::Duration;
 
-/// Shell that defines the function `client`, which runs kubectl against the host's own API server.
+/// Shell that defines the function `client`, which runs kubectl against the host's own API server. It follows
+/// [`client_script`].
 pub const CLIENT: &str = include_str!("client.sh");
-
-/// Lets the host's distribution choose another kubeconfig.
-const ADAPT: &str = "config=${kubeconfig%/*}\nadapt_kubernetes\n";
-
-/// Chooses the kubectl and the kubeconfig of a server that runs the whole control plane.
-const OF_SERVER: &str = "locate_server \"$server_unit\" || :
-own_kubeconfig=$server_kubeconfig kubectl=$server_kubectl old_client=yes
-";
 
 /// The path of a cluster administrator's kubeconfig.
 pub const KUBECONFIG: Parameter = Parameter::optional("kubeconfig");
@@ -72,21 +64,21 @@ pub struct Seen {
 impl<'a> Kubectl<'a> {
     /// Creates a client from the task's arguments and the host's layout.
     pub async fn new(context: &'a Context, args: &Args) -> Result<Self, ModuleError> {
-        let client = kube_script(context, args).await?;
         let unit = etcdctl::paths(context, args).map_or_default(|paths| paths.unit);
-        let is_server =
-            Distribution::find(|it| it.server.as_ref().is_some_and(|it| it.unit == unit));
-        let client = match is_server {
-            Some(_) => client.set("server_unit", &unit).then(&server_layout()).then(OF_SERVER),
-            None => client,
-        };
-        Ok(Self { context, client })
+        let start = client_script(
+            &*context.connection,
+            context.run_as.clone(),
+            &*declared(context, args)?,
+            &unit,
+        )
+        .await?;
+        Ok(Self { context, client: HostScript::default().then(&start) })
     }
 
     /// Returns a script in which `body` can call the shell function `client`. Each call may take `limit`.
     pub fn with_client(&self, body: &str, limit: Duration) -> HostScript {
         let script = self.client.clone().set("limit", &limit.as_secs().to_string());
-        script.then(&adapt::kubernetes()).then(ADAPT).then(CLIENT).then(body)
+        script.then(CLIENT).then(body)
     }
 
     /// Runs a script that can call `client`. Each call may take `limit`.

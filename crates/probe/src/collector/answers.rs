@@ -1,13 +1,12 @@
 //! Holds what a host has answered, and notes what readers ask for beyond that.
 
 use super::TIMED_OUT;
-use super::request::{Batch, Kind, Request, Run};
+use super::request::{Batch, Kind, Request};
+use super::run::Run;
+use super::sections::Sections;
 use super::status::Status;
 use super::unit::Properties;
 use crate::host::LookError;
-use crate::sections::Sections;
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use glob::{MatchOptions, Pattern};
 use indexmap::IndexSet;
 use std::cell::{Cell, RefCell};
@@ -41,6 +40,8 @@ pub fn all<T>(values: impl IntoIterator<Item = Asked<T>>) -> Asked<Vec<T>> {
 #[derive(Clone, Copy)]
 pub struct Output<'a> {
     pub has_succeeded: bool,
+    /// The exit status.
+    pub status: Option<i32>,
     /// The lines that are not empty.
     pub lines: &'a [String],
 }
@@ -157,7 +158,8 @@ impl Answers {
     /// Returns the first `limit` bytes of each file that matches. Nothing is left out, so this is not for keys.
     pub fn bytes(&self, pattern: &str, limit: usize) -> Asked<Vec<(&str, Vec<u8>)>> {
         let found = self.get(Kind::Bytes(limit), pattern)?.into_iter();
-        Ok(found.filter_map(|it| Some((it.0, STANDARD.decode(it.1.concat()).ok()?))).collect())
+        let decoded = |lines| hex::decode(status_and_lines(lines).1.concat().replace(' ', "")).ok();
+        Ok(found.filter_map(|(path, lines)| Some((path, decoded(lines)?))).collect())
     }
 
     /// Returns the SHA-256 of a file; `None` if it is missing, or has 128 KiB or more.
@@ -174,6 +176,24 @@ impl Answers {
     /// Like [`Self::search`], for one file.
     pub fn contains(&self, arguments: &[&str], path: &str) -> Asked<bool> {
         Ok(self.search(arguments, path)?.contains(&path))
+    }
+
+    /// Returns the parts of a file that match an extended regular expression. Only they leave the host. The file must be
+    /// text: BusyBox's `grep` stops at a NUL.
+    pub fn matches(&self, regex: &'static str, path: &str) -> Asked<&[String]> {
+        Ok(self.one(Kind::Matches(regex), path)?.unwrap_or_default())
+    }
+
+    /// Returns the SHA-256 of each line that a `sed` script prints of a file. The lines stay on the host.
+    pub(crate) fn secret_digests(&self, script: &'static str, path: &str) -> Asked<Vec<&str>> {
+        let lines = self.one(Kind::SecretDigests(script), path)?.unwrap_or_default();
+        Ok(lines.iter().filter_map(|it| it.split(' ').next()).collect())
+    }
+
+    /// Returns the home directories of root and of the user who has logged in.
+    pub(crate) fn homes(&self) -> Asked<IndexSet<&str>> {
+        let lines = status_and_lines(self.one(Kind::Logins, "")?.unwrap_or_default()).1;
+        Ok(lines.iter().filter_map(|it| it.split(':').nth(5)).collect())
     }
 
     /// Returns the path of a directory without links; `None` if it is no directory.
@@ -194,9 +214,13 @@ impl Answers {
 
     /// Runs a command.
     pub fn run(&self, command: Run) -> Asked<Output<'_>> {
-        let (status, lines) =
-            status_and_lines(self.one(Kind::Run(command), "")?.unwrap_or_default());
-        Ok(Output { has_succeeded: status == Some(0), lines })
+        let ends_with_status = command.ends_with_status();
+        let answer = status_and_lines(self.one(Kind::Run(command), "")?.unwrap_or_default());
+        let (status, lines) = match answer.1.split_last() {
+            Some((status, lines)) if ends_with_status => (status.parse().ok(), lines),
+            _ => answer,
+        };
+        Ok(Output { has_succeeded: status == Some(0), status, lines })
     }
 
     /// Returns all that [`Self::texts`] has fetched so far, and the same for [`Self::public_texts`].
@@ -249,6 +273,11 @@ impl Answers {
         Self { host: host.to_owned(), ..Self::default() }
     }
 
+    /// Whether the host has not answered anything yet.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.answered.is_empty()
+    }
+
     /// The host's name in the inventory.
     pub fn name(&self) -> &str {
         &self.host
@@ -292,12 +321,18 @@ impl Answers {
         Ok(found.map(|(path, lines)| (path.as_str(), lines.as_slice())).collect())
     }
 
+    /// Forgets the requests of a reader that has not finished.
+    pub(super) fn forget_pending(&mut self) {
+        self.pending.take();
+    }
+
     /// Takes the pending requests.
     pub(super) fn next_batch(&mut self) -> Batch {
         Batch::new(self.pending.take())
     }
 
-    /// Stores the output of a batch. Returns the names of the required commands that have timed out.
+    /// Stores the output of a batch, except from the section on at which it was `cut_off`. Returns the kinds that have
+    /// timed out, and without which a reader must not go on.
     ///
     /// # Errors
     /// The host lacks a usable tool, so that its files would seem to be missing.
@@ -305,16 +340,21 @@ impl Answers {
         &mut self,
         batch: &Batch,
         output: &Sections<'_>,
-    ) -> Result<Vec<String>, LookError> {
+        cut_off: Option<&str>,
+    ) -> Result<Vec<Kind>, LookError> {
         let mut late = Vec::new();
         for ((section, kind), targets) in batch.sections().zip(batch.0.values()) {
             let lines = owned(output.lines(&section));
             let (status, rest) = status_and_lines(&lines);
+            let is_required = matches!(kind, Kind::Unit | Kind::Run(Run { is_required: true, .. }));
+            let has_timed_out = is_required && status.is_some_and(|it| TIMED_OUT.contains(&it));
+            if has_timed_out || cut_off == Some(&section) {
+                late.push(kind.clone());
+                continue;
+            }
             match (kind, status) {
-                (Kind::Run(run), Some(rc)) if run.is_required && TIMED_OUT.contains(&rc) => {
-                    late.push(kind.name().to_owned());
-                }
-                (Kind::Status | Kind::Search(_), Some(rc @ NOT_RUN..)) => {
+                _ if cut_off.is_some() && output.get(&section).is_none() => continue,
+                (Kind::Status | Kind::Search(_) | Kind::Matches(_), Some(rc @ NOT_RUN..)) => {
                     let stderr = "`stat` or `grep` cannot be run".to_owned();
                     return Err(LookError::Script { rc, stderr });
                 }
@@ -327,11 +367,15 @@ impl Answers {
             let of_file = |(name, lines): (&str, &[&str])| {
                 Some((name.strip_prefix(&section)?.strip_prefix(' ')?.to_owned(), owned(lines)))
             };
+            let files: Vec<_> = output.all().filter_map(of_file).collect();
+            // A file that seems empty could be overwritten with an edit of nothing.
+            let mut statuses = files.iter().filter_map(|it| status_and_lines(&it.1).0);
+            if let (Kind::Bytes(_), Some(rc)) = (kind, statuses.find(|it| *it >= NOT_RUN)) {
+                return Err(LookError::Script { rc, stderr: "`od` cannot be run".to_owned() });
+            }
             let answered = self.answered.entry(kind.clone()).or_default();
             // A reader must see the same file in each of its passes.
-            for (target, lines) in
-                by_target(kind, targets, lines).chain(output.all().filter_map(of_file))
-            {
+            for (target, lines) in by_target(kind, targets, lines).chain(files) {
                 answered.found.entry(target).or_insert(lines);
             }
             answered.patterns.extend(targets.iter().filter_map(|it| Wildcard::new(it)));
@@ -358,7 +402,7 @@ fn by_target(
             status_and_lines(&lines).1.iter().map(|path| (path.clone(), Vec::new())).collect()
         }
         Kind::Unit => {
-            let units: Vec<&[String]> = lines.split(String::is_empty).collect();
+            let units: Vec<_> = status_and_lines(&lines).1.split(String::is_empty).collect();
             // Only its position identifies an alias, and systemctl skips a name that it rejects.
             let of = |(at, name): (usize, &String)| {
                 let own = name.strip_suffix(".service").unwrap_or(name);
@@ -368,7 +412,14 @@ fn by_target(
             };
             targets.iter().enumerate().filter_map(of).collect()
         }
-        Kind::Run(_) => vec![(String::new(), lines)],
+        Kind::Matches(_) => {
+            let of = |path: &String| {
+                let own = lines.iter().filter_map(|it| it.strip_prefix(path)?.strip_prefix(':'));
+                (path.clone(), own.map(str::to_owned).collect())
+            };
+            targets.iter().map(of).collect()
+        }
+        Kind::Logins | Kind::Run(_) => vec![(String::new(), lines)],
         _ => Vec::new(),
     };
     all.into_iter()

@@ -6,28 +6,38 @@
 
 mod answers;
 mod request;
+mod run;
+mod script;
+mod sections;
 mod status;
 mod unit;
 
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use answers::{Answers, Asked, Pending, all};
-pub use request::{Log, Run};
+pub use answers::{Answers, Asked, Output, Pending, all};
+pub use run::{Log, Run};
+pub use script::of_any_length;
+pub use sections::FrameError;
 pub use status::Status;
 pub use unit::Properties;
 
+use crate::ProbeLimits;
 use crate::host::LookError;
-use crate::sections::Sections;
-use crate::{ProbeLimits, script};
+use indexmap::IndexSet;
+use request::Kind;
 use rrecover_shell::{PREAMBLE, variables};
 use rrecover_ssh::{Connection, RunAs};
+use sections::Sections;
 
 /// The most round trips for one reader. Only a chain of files that name each other takes more than five.
 const MOST_ROUND_TRIPS: usize = 20;
 
 /// The exit statuses of `timeout` for a command that it has ended. The second is BusyBox's.
 const TIMED_OUT: [i32; 2] = [124, 143];
+
+/// Prints the host's time as the first output of a batch, and then the user.
+const IDENTIFY: &str = "date '+== begin%n|%s %N'; section user; printf '|'; id -u\n";
 
 /// Asks one host, and keeps its answers.
 pub struct Collector<'a> {
@@ -37,6 +47,12 @@ pub struct Collector<'a> {
     /// The shell code that each batch starts with.
     start: String,
     answers: Answers,
+    /// The commands that have timed out, and are not run again.
+    late: Vec<Kind>,
+    /// Whether the next batch asks for the host's time and the user.
+    pub(crate) identifies: bool,
+    /// How far the host's clock is ahead of this machine's, in milliseconds.
+    pub(crate) clock_offset_ms: Option<i64>,
 }
 
 impl<'a> Collector<'a> {
@@ -47,20 +63,36 @@ impl<'a> Collector<'a> {
         limits: &'a ProbeLimits,
         bin_dir: &str,
     ) -> Self {
-        let start = script::prelude(limits)
-            + &variables(&[("bin_dir", bin_dir)])
+        let seconds = script::command_seconds(limits).to_string();
+        let start = variables(&[("command_seconds", &*seconds), ("bin_dir", bin_dir)])
             + PREAMBLE
             + include_str!("collector.sh");
-        Self { connection, run_as, limits, start, answers: Answers::of(connection.host()) }
+        let (answers, late) = (Answers::of(connection.host()), Vec::new());
+        Self {
+            connection,
+            run_as,
+            limits,
+            start,
+            answers,
+            late,
+            identifies: false,
+            clock_offset_ms: None,
+        }
+    }
+
+    /// Lets the first batch compare the clocks, and check that commands run as root.
+    pub(crate) fn identifying(self) -> Self {
+        Self { identifies: true, ..self }
     }
 
     /// Returns the value of `reader`, after all that it asks for has been fetched.
     ///
     /// # Errors
-    /// The host did not answer, or not in time.
+    /// The host did not answer, or not in time. In that case another reader may still get its answers.
     pub async fn read<T>(&mut self, reader: impl Fn(&Answers) -> Asked<T>) -> Result<T, LookError> {
+        self.answers.forget_pending();
         for _ in 0..MOST_ROUND_TRIPS {
-            if let Ok(value) = reader(&self.answers) {
+            if let (Ok(value), false) = (reader(&self.answers), self.identifies) {
                 return Ok(value);
             }
             Box::pin(self.fetch()).await?;
@@ -68,16 +100,50 @@ impl<'a> Collector<'a> {
         Err(LookError::Endless(MOST_ROUND_TRIPS))
     }
 
+    /// Whether a command has timed out. A reader that needs it fails without another wait.
+    pub(crate) fn knows_late(&self) -> bool {
+        !self.late.is_empty()
+    }
+
     /// Sends the pending requests as one batch.
     async fn fetch(&mut self) -> Result<(), LookError> {
         let batch = self.answers.next_batch();
-        let text = self.start.clone() + &batch.script();
-        let answer = script::run(self.connection, self.run_as.clone(), text, self.limits).await?;
-        let without_number = |name: &String| name.split('#').next().unwrap_or(name).to_owned();
-        let mut late: Vec<String> = answer.unanswered.iter().map(without_number).collect();
-        if late.is_empty() {
-            late = self.answers.accept(&batch, &Sections::exact(&answer.text)?)?;
+        let unanswered = |late: &[Kind]| {
+            let names: IndexSet<String> = late.iter().map(|it| it.name().to_owned()).collect();
+            Err(LookError::Unanswered(Vec::from_iter(names)))
+        };
+        if self.late.iter().any(|it| batch.0.contains_key(it)) {
+            return unanswered(&self.late);
         }
-        if late.is_empty() { Ok(()) } else { Err(LookError::Unanswered(late)) }
+        let begin = if self.identifies { IDENTIFY } else { "section begin\n" };
+        let text = [&self.start, begin, &batch.script()].concat();
+        let answer = script::run(self.connection, self.run_as.clone(), text, self.limits).await?;
+        let sections = Sections::parse(&answer.text)?;
+        if std::mem::take(&mut self.identifies) {
+            let user = sections.lines("user").first().copied().unwrap_or("unknown");
+            match (user, answer.cut_off.as_deref()) {
+                (_, Some(hung @ ("begin" | "user"))) => {
+                    return Err(LookError::Unanswered(vec![hung.to_owned()]));
+                }
+                ("0", _) => {}
+                _ => return Err(LookError::NotRoot(user.to_owned())),
+            }
+            self.clock_offset_ms = clock_ms(sections.lines("begin")).map(|it| it - answer.first_ms);
+        }
+        let late = self.answers.accept(&batch, &sections, answer.cut_off.as_deref())?;
+        // Another reader may not need the path that a request has hung at.
+        self.late.extend(late.iter().filter(|it| !it.has_path()).cloned());
+        match answer.cut_off {
+            _ if !late.is_empty() => unanswered(&late),
+            Some(hung) => Err(LookError::Unanswered(vec![hung])),
+            None => Ok(()),
+        }
     }
+}
+
+/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox prints no nanoseconds, so the result may be 1 s off.
+fn clock_ms(lines: &[&str]) -> Option<i64> {
+    let (seconds, fraction) = lines.first()?.split_once(' ')?;
+    let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
+    seconds.parse::<i64>().ok()?.checked_mul(1000)?.checked_add(milliseconds)
 }

@@ -224,3 +224,133 @@ async fn a_host_without_a_usable_stat_is_not_taken_for_one_without_files() {
         assert!(error.to_string().contains("`stat`"), "{error}");
     }
 }
+
+#[tokio::test]
+async fn a_late_command_is_not_run_again_and_hides_no_other_answer() {
+    let place = Directory::with(&[("file", "text")]);
+    place.tool("slow", r#"printf x >>"$0.starts"; exit 124"#);
+    let (host, limits) = (LocalConnection::new(place.root()), ProbeLimits::patient());
+    let mut collector = Collector::new(&host, None, &limits, place.root());
+    let both =
+        |host: &Answers| host.run(Run::new("slow").required()).and(host.text(&place.path("file")));
+    for _ in 0..2 {
+        assert_eq!(collector.read(both).await, Err(LookError::Unanswered(vec!["slow".to_owned()])));
+    }
+    std::fs::remove_file(place.path("file")).unwrap();
+    assert_eq!(
+        collector.read(|host| host.text(&place.path("file"))).await.unwrap().as_deref(),
+        Some("text\n")
+    );
+    assert_eq!(std::fs::read_to_string(place.path("slow.starts")).unwrap(), "x");
+}
+
+/// Each command waits for the other one at a named pipe, and prints more than a pipe holds.
+#[tokio::test]
+async fn parallel_commands_run_at_once_and_their_outputs_stay_apart() {
+    let place = Directory::with(&[]);
+    assert!(
+        std::process::Command::new("mkfifo").arg(place.path("pipe")).status().unwrap().success()
+    );
+    place.tool("writer", r#"echo >"${0%/*}/pipe"; yes a | head -n 99999"#);
+    place.tool("reader", r#"read -r _ <"${0%/*}/pipe"; yes b | head -n 99999; exit 3"#);
+    let outputs = place.read(|host| {
+        let outputs = all([
+            Run::new("writer").parallel(),
+            Run::new("reader").parallel(),
+            Run::new("echo c"),
+        ]
+        .map(|it| host.run(it)))?;
+        Ok(outputs.iter().map(|it| (it.status, it.lines.concat())).collect::<Vec<_>>())
+    });
+    assert_eq!(
+        outputs.await,
+        [(Some(0), "a".repeat(99999)), (Some(3), "b".repeat(99999)), (Some(0), "c".to_owned())]
+    );
+}
+
+#[tokio::test]
+async fn a_folded_output_lacks_indentation_and_bulk() {
+    let place = Directory::with(&[(
+        "json",
+        "Warning\n{\n  \"bulk\": [\n    {\n    }\n  ],\n  \"b\": [\n    1\n  ]\n}",
+    )]);
+    place.tool("client", r#"cat "${0%/*}/json"; exit 7"#);
+    let output = place.read(|host| {
+        host.run(Run::new("client").folded("bulk")).map(|it| (it.status, it.lines.join("\n")))
+    });
+    assert_eq!(output.await, (Some(7), "Warning\n{\"bulk\": [],\"b\": [1]\n}".to_owned()));
+}
+
+#[tokio::test]
+async fn a_secret_reaches_a_command_and_its_digest_the_reader() {
+    let place =
+        Directory::with(&[("admin.conf", "  \"client-key-data\": \"a2V5Cg==\",\n  secret: abc\n")]);
+    let path = place.path("admin.conf");
+    let found = place.read(|host| {
+        let digests = host.secret_digests("s/.*secret: //p", &path);
+        let command =
+            Run::new("cat /dev/fd/5 /dev/fd/6 -").with_identity("it's a CA", "$certificate", &path);
+        Ok((host.run(command)?.lines.join("|"), digests?.concat()))
+    });
+    assert_eq!(
+        found.await,
+        ("it's a CA|$certificate|key".to_owned(), rrecover_state::kube::last_ran::digest("abc"))
+    );
+}
+
+#[tokio::test]
+async fn a_host_on_which_commands_do_not_run_as_root_is_not_read() {
+    let place = Directory::with(&[]);
+    let (host, limits) = (LocalConnection::new(place.root()), ProbeLimits::patient());
+    place.tool("id", "echo 1000");
+    let error =
+        Collector::new(&host, None, &limits, place.root()).identifying().read(|_| Ok(())).await;
+    assert_eq!(error, Err(LookError::NotRoot("1000".to_owned())));
+}
+
+#[tokio::test]
+async fn the_hosts_clock_is_compared_with_ours() {
+    let place = Directory::with(&[]);
+    let (host, limits) = (LocalConnection::new(place.root()), ProbeLimits::patient());
+    place.tool("id", "echo 0");
+    // BusyBox does not know `%N`.
+    for (time, is_known) in [("1000 500000000", true), ("1000 %N", true), ("", false)] {
+        place.tool("date", &format!("echo '== begin'; echo '|{time}'"));
+        let (before, mut collector) = (
+            jiff::Timestamp::now(),
+            Collector::new(&host, None, &limits, place.root()).identifying(),
+        );
+        collector.read(|_| Ok(())).await.unwrap();
+        let ours = collector
+            .clock_offset_ms
+            .map(|it| if time.ends_with('N') { 1_000_000 } else { 1_000_500 } - it);
+        assert_eq!(
+            ours.map(|it| (before.as_millisecond()..=jiff::Timestamp::now().as_millisecond())
+                .contains(&it)),
+            is_known.then_some(true)
+        );
+    }
+}
+
+#[test]
+fn an_answer_that_ends_too_early_or_has_a_foreign_line_is_no_answer() {
+    use super::{FrameError, Sections};
+    for text in ["", "== begin\n|1\n"] {
+        assert_eq!(Sections::parse(text).unwrap_err(), FrameError::Short);
+    }
+    for text in ["Welcome\n== begin\n== end\n", "== begin\nWelcome\n== end\n"] {
+        assert_eq!(Sections::parse(text).unwrap_err(), FrameError::Foreign("Welcome".to_owned()));
+    }
+}
+
+#[tokio::test]
+async fn a_batch_whose_shell_is_killed_has_no_answers() {
+    let place = Directory::with(&[]);
+    place.tool("killer", "kill -KILL $PPID");
+    let reader = |host: &Answers| {
+        let commands = [Run::new("killer").untimed(), Run::new("true").parallel()];
+        all(commands.map(|it| host.run(it))).and(host.exists("/"))
+    };
+    let error = place.try_read(&ProbeLimits::patient(), reader).await.unwrap_err();
+    assert!(matches!(error, LookError::Script { .. }), "{error}");
+}

@@ -33,8 +33,12 @@ impl<'a> Properties<'a> {
 
     /// The state; `Absent` for a unit that systemd does not know.
     pub fn state(self) -> Unit {
+        if self.exists() { self.activity() } else { Unit::Absent }
+    }
+
+    /// The state, even if the unit's file is gone.
+    pub(crate) fn activity(self) -> Unit {
         match self.get("ActiveState") {
-            _ if !self.exists() => Unit::Absent,
             "active" | "reloading" | "refreshing" | "deactivating" => Unit::Active,
             "activating" => Unit::Activating,
             "failed" => Unit::Failed,
@@ -67,6 +71,13 @@ impl<'a> Properties<'a> {
     pub fn binary(self) -> Option<&'a str> {
         let mut paths = self.all("ExecStart").filter_map(|it| it.strip_prefix("{ path="));
         paths.find(|it| it.starts_with('/'))?.split(' ').next()
+    }
+
+    /// The words of the commands that the unit starts. systemd shows them without quotes.
+    pub(crate) fn command(self) -> impl Iterator<Item = &'a str> {
+        let lines =
+            self.all("ExecStart").filter_map(|it| it.split_once("argv[]=")?.1.split(" ; ").next());
+        lines.flat_map(str::split_whitespace)
     }
 
     /// The path of the unit file.

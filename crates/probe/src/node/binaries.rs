@@ -13,11 +13,17 @@ static VERSIONS: Mutex<BTreeMap<[String; 2], [String; 2]>> = Mutex::new(BTreeMap
 
 /// Returns the files with a name, and whether each is executable, in the order in which the scripts' `PATH` has them.
 fn candidates(host: &Answers, layout: &KubeLayout, name: &str) -> Asked<Vec<(String, bool)>> {
+    if name.starts_with('/') {
+        return Ok(Vec::from_iter(candidate(host, name.to_owned())?));
+    }
     let (in_path, first) =
         (host.in_path(name), layout.binary_path.split(':').filter(|it| !it.is_empty()));
     let first = all(first.map(|directory| candidate(host, format!("{directory}/{name}"))))?;
-    let in_path =
-        in_path?.into_iter().map(|(path, is_executable)| (path.to_owned(), is_executable));
+    // Whoever finds a binary may ask for its version next.
+    let in_path = in_path?
+        .into_iter()
+        .inspect(|it| host.guess(|| host.status(it.0)))
+        .map(|(path, is_executable)| (path.to_owned(), is_executable));
     Ok(first.into_iter().flatten().chain(in_path).collect())
 }
 
@@ -29,6 +35,21 @@ fn candidate(host: &Answers, path: String) -> Asked<Option<(String, bool)>> {
 /// Returns the path of the binary that a script would run.
 pub(crate) fn find(host: &Answers, layout: &KubeLayout, name: &str) -> Asked<Option<String>> {
     Ok(candidates(host, layout, name)?.into_iter().find(|it| it.1).map(|it| it.0))
+}
+
+/// Returns the path of the first binary with this name in `PATH`.
+pub(crate) fn in_path<'a>(host: &'a Answers, name: &str) -> Asked<Option<&'a str>> {
+    Ok(host.in_path(name)?.into_iter().find(|it| it.1).map(|it| it.0))
+}
+
+/// Returns the path of the first binary with this name in these directories.
+pub(crate) fn in_directories<'a>(
+    host: &Answers,
+    directories: impl Iterator<Item = &'a str>,
+    name: &str,
+) -> Asked<Option<String>> {
+    let found = all(directories.map(|it| candidate(host, format!("{it}/{name}"))))?;
+    Ok(found.into_iter().flatten().find(|it| it.1).map(|it| it.0))
 }
 
 /// Returns the path of each binary with which the runtime starts containers, or its name if there is no such file.
@@ -43,8 +64,31 @@ pub(super) fn helpers(host: &Answers, layout: &KubeLayout) -> Asked<Vec<String>>
     }))
 }
 
-/// Returns the version of a binary; empty if it prints none. These start slowly, so only a changed file is run again.
+/// Returns the version of a binary; empty if it prints none.
 pub(super) fn version(host: &Answers, path: &str, arguments: &str) -> Asked<String> {
+    printed(host, path, arguments, |lines| lines.first().map(|it| version_in(it)))
+}
+
+/// Returns the word that a binary prints after `label`.
+pub(crate) fn labelled_version(
+    host: &Answers,
+    path: &str,
+    arguments: &str,
+    label: &str,
+) -> Asked<Option<String>> {
+    let found = printed(host, path, arguments, |lines| {
+        lines.iter().find_map(|it| it.strip_prefix(label)?.split_whitespace().next())
+    })?;
+    Ok(Some(found).filter(|it| !it.is_empty()))
+}
+
+/// Returns what `pick` finds in the output of a binary. These start slowly, so only a changed file is run again.
+fn printed(
+    host: &Answers,
+    path: &str,
+    arguments: &str,
+    pick: impl Fn(&[String]) -> Option<&str>,
+) -> Asked<String> {
     let Some(status) = host.status(path)? else { return Ok(String::new()) };
     let key = [host.name().to_owned(), path.to_owned()];
     let file = format!("{}:{}:{}", status.id, status.size, status.changed);
@@ -53,7 +97,7 @@ pub(super) fn version(host: &Answers, path: &str, arguments: &str) -> Asked<Stri
         return Ok(version.clone());
     }
     let lines = host.run(Run::of(path).with(arguments.split(' ')).required())?.lines;
-    let version = lines.first().map_or("", |it| version_in(it)).to_owned();
+    let version = pick(lines).unwrap_or_default().to_owned();
     if !version.is_empty() {
         known().insert(key, [file, version.clone()]);
     }

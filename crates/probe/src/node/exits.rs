@@ -14,7 +14,7 @@ use rrecover_state::layout::parent;
 use serde_json::Value;
 
 /// Where the kubelet links each container's log, under a name that ends with the container's ID.
-pub(super) const CONTAINER_LINKS: &str = "/var/log/containers";
+pub(crate) const CONTAINER_LINKS: &str = "/var/log/containers";
 
 const TIMEOUT: &str = "start timed out";
 
@@ -152,7 +152,7 @@ pub(crate) struct Attempt {
 }
 
 /// Returns the logs that match, the newest first.
-pub(super) fn logs<'a>(host: &'a Answers, patterns: &[String]) -> Asked<Vec<(&'a str, Status)>> {
+pub(crate) fn logs<'a>(host: &'a Answers, patterns: &[String]) -> Asked<Vec<(&'a str, Status)>> {
     let mut logs = all(patterns.iter().map(|it| host.statuses(it)))?.concat();
     logs.sort_by_key(|(_, status)| status.recency());
     logs.reverse();
@@ -160,7 +160,7 @@ pub(super) fn logs<'a>(host: &'a Answers, patterns: &[String]) -> Asked<Vec<(&'a
 }
 
 /// Returns the container's ID in the name of one of [`CONTAINER_LINKS`].
-pub(super) fn container_id(link: &str) -> &str {
+pub(crate) fn container_id(link: &str) -> &str {
     link.rsplit('-').next().unwrap_or(link).trim_end_matches(".log")
 }
 
@@ -173,7 +173,7 @@ impl Attempt {
         let Some(file) = host.status(path)? else { return Ok(None) };
         let id = links?.into_iter().find(|it| it.1.id == file.id).map(|it| container_id(it.0));
         let status = id.map_or(Ok(Value::Null), |id| runtime.status(host, id));
-        let log = host.run(Run::new("tail -n 2000 --").with([path]).log(Log::ALL));
+        let log = host.run(Run::tail(2000).with([path]).log(Log::ALL));
         let status = status?;
         let exit = in_container_log(&status, &borrowed(&essential(log?.lines)));
         let has_reason = status["Reason"].as_str().is_some_and(|it| !it.is_empty());

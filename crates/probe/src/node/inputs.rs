@@ -3,7 +3,7 @@
 use crate::collector::{Answers, Asked, Status, all};
 use crate::files::describe;
 use indexmap::IndexMap;
-use regex::regex;
+use regex::{Regex, regex};
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::facts::{EMPTY, InputFacts, MISSING, NOT_EXECUTABLE};
 use rrecover_state::kube::last_ran::File;
@@ -30,17 +30,17 @@ enum Format {
 }
 
 impl Format {
-    /// Returns a regular expression that some line of an intact file matches, and the damage if none does.
-    fn check(self) -> (&'static str, &'static str) {
+    /// Returns a regular expression, also for `grep`, that some line of an intact file matches, and the damage if none does.
+    fn check(self) -> (&'static Regex, &'static str) {
         match self {
-            Self::Pem => ("^-----END ", NOT_PEM),
-            Self::Kubeconfig => ("clusters", NOT_KUBECONFIG),
-            Self::Object => (r#""?kind"? *:"#, NOT_CONFIGURATION),
+            Self::Pem => (regex!("^-----END "), NOT_PEM),
+            Self::Kubeconfig => (regex!("clusters"), NOT_KUBECONFIG),
+            Self::Object => (regex!(r#""?kind"? *:"#), NOT_CONFIGURATION),
             Self::Assignments => {
-                (r#"^[[:space:]]*([[#]|(export +)?[A-Za-z0-9_."-]+ *=)"#, NOT_CONFIGURATION)
+                (regex!(r#"^[[:space:]]*(\[|#|(export +)?[A-Za-z0-9_."-]+ *=)"#), NOT_CONFIGURATION)
             }
-            Self::Mapping => (":|^[{][}]|^#", NOT_CONFIGURATION),
-            Self::Program => ("^(.ELF|#!)", NOT_PROGRAM),
+            Self::Mapping => (regex!(":|^[{][}]|^#"), NOT_CONFIGURATION),
+            Self::Program => (regex!("^(.ELF|#!)"), NOT_PROGRAM),
         }
     }
 }
@@ -142,8 +142,14 @@ impl Inputs<'_> {
 
     fn damage(&self, host: &Answers, path: &str) -> Asked<Option<&'static str>> {
         let format = self.format(path);
-        let wrong = format.map(Format::check).map_or(Ok(None), |(regex, damage)| {
-            Ok((!host.contains(&["-aE", "-e", regex], path)?).then_some(damage))
+        let wrong = format.map_or(Ok(None), |format| {
+            // A text that is fetched anyway saves the search on the host, unless the file seems damaged.
+            let is_key = extension(path) == "key" || path.ends_with("-key.pem");
+            let text = if is_key { None } else { self.text(host, path)? };
+            let (regex, damage) = format.check();
+            let is_intact = text.is_some_and(|it| it.lines().any(|line| regex.is_match(line)))
+                || host.contains(&["-aE", "-e", regex.as_str()], path)?;
+            Ok((!is_intact).then_some(damage))
         });
         let is_usable =
             if format == Some(Format::Program) { host.passes("-x", path) } else { Ok(true) };
@@ -155,9 +161,9 @@ impl Inputs<'_> {
         })
     }
 
-    /// Describes a small file. Of a unit's configuration the text is fetched, and of other files only the public parts.
-    fn describe(&self, host: &Answers, path: &str) -> Asked<Option<File>> {
-        let text = match self.format(path) {
+    /// Returns the text of a unit's configuration, and of other files only the public parts.
+    fn text(&self, host: &Answers, path: &str) -> Asked<Option<String>> {
+        match self.format(path) {
             Some(Format::Pem | Format::Kubeconfig) => host.public_text(path),
             format
                 if format != Some(Format::Program) && self.of_services().any(|it| it == path) =>
@@ -165,8 +171,12 @@ impl Inputs<'_> {
                 host.text(path)
             }
             _ => Ok(None),
-        };
-        let (status, digest) = (host.status(path), host.digest(path));
+        }
+    }
+
+    /// Describes a small file.
+    fn describe(&self, host: &Answers, path: &str) -> Asked<Option<File>> {
+        let (text, status, digest) = (self.text(host, path), host.status(path), host.digest(path));
         let (Some(status), Some(digest)) = (status?, digest?) else { return Ok(None) };
         let text = text?.unwrap_or_default();
         let file = describe(digest.to_owned(), text.strip_suffix('\n').unwrap_or(&text));

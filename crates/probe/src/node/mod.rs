@@ -1,6 +1,7 @@
 //! The readers of a host's units, processes, logs and files, and how they combine into the facts of Kubernetes.
 
 pub(crate) mod binaries;
+pub(crate) mod endpoint;
 pub(crate) mod exits;
 pub(crate) mod inputs;
 mod kubelet;
@@ -34,28 +35,37 @@ const RUNTIME_CLIENTS: [&str; 4] = ["crictl", "nerdctl", "ctr", "docker"];
 /// The timer with which Kubespray renews certificates. It should be the same on every control plane.
 const RENEWAL: &str = "k8s-certs-renew.timer";
 
-/// What differs on the hosts of a distribution, as its `kubernetes.sh` says.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(crate) struct Adaptation<'a> {
+/// What differs on the hosts of a distribution. What does not differ is empty.
+#[derive(Debug, Default)]
+pub(crate) struct Adaptation {
     /// The name of the API server's process.
-    pub(crate) api_server_process: &'a str,
+    pub(crate) api_server_process: &'static str,
+    /// The file that configures an API server without a manifest.
+    pub(crate) api_server_file: String,
     /// The start of the namespace that each pod of the control plane has.
-    pub(crate) namespace_prefix: &'a str,
+    pub(crate) namespace_prefix: &'static str,
     /// The other names of the kubelet's unit.
-    pub(crate) kubelet_units: Vec<&'a str>,
+    pub(crate) kubelet_units: &'static [&'static str],
+    /// The patterns of more certificates.
+    pub(crate) certificates: Vec<String>,
+    /// The kubeconfig for an API server that predates Kubernetes 1.16.
+    pub(crate) old_kubeconfig: Option<String>,
+    /// The kubeconfig for a host that lacks the usual one.
+    pub(crate) other_kubeconfig: String,
+    /// Whether its load balancers serve more than the API.
+    pub(crate) has_shared_balancer: bool,
 }
 
 /// Says where Kubernetes is on a host.
-#[derive(PartialEq, Eq)]
 pub(crate) struct Node<'a> {
     pub(crate) layout: &'a KubeLayout,
     /// etcd's data directory.
     pub(crate) etcd_data: String,
     pub(crate) certificates: CertificatePaths,
-    pub(crate) adaptation: Adaptation<'a>,
+    pub(crate) adaptation: &'a Adaptation,
     /// The unit of the server that runs the control plane, if there is one.
     pub(crate) server_unit: Option<&'a str>,
-    pub(crate) server: ServerLayout<'a>,
+    pub(crate) server: &'a ServerLayout,
 }
 
 impl Node<'_> {
@@ -120,7 +130,7 @@ impl Node<'_> {
         let (versions, names) = (self.versions(host), processes::names(host));
         let etcd_error = static_pods::etcd_error(host, layout, prefix);
         let mut facts = match self.server_unit {
-            Some(unit) => server::Server { host, layout, unit, found: &self.server }.read()?,
+            Some(unit) => server::Server { host, layout, unit, found: self.server }.read()?,
             None if self.has_kubelet(host)? => with_kubelet::read(host, layout, prefix)?,
             None => NodeFacts::default(),
         };
@@ -131,7 +141,7 @@ impl Node<'_> {
     }
 
     fn kubelet(&self, host: &Answers) -> Asked<Unit> {
-        let names = std::iter::once(&kubelet::UNIT).chain(&self.adaptation.kubelet_units);
+        let names = std::iter::once(&kubelet::UNIT).chain(self.adaptation.kubelet_units);
         let units = all(names.map(|it| host.unit(it)))?;
         Ok(units.into_iter().rfind(|it| it.exists()).map_or(Unit::Absent, Properties::state))
     }

@@ -35,7 +35,7 @@ impl Clock {
     /// Reads the clock once for each collector.
     pub(crate) fn read(host: &Answers) -> Asked<Self> {
         let (date, uptime) =
-            (host.run(Run::new("date +%s:%z").required()), host.first_line("/proc/uptime"));
+            (host.run(Run::new("date +%s:%z").untimed()), host.first_line("/proc/uptime"));
         let date = date?.lines.concat();
         let (now, zone) = date.split_once(':').unwrap_or_default();
         let zone: i64 = zone.parse().unwrap_or(0);
@@ -59,7 +59,7 @@ pub(super) fn exists(host: &Answers, pid: u32) -> Asked<bool> {
 }
 
 /// Returns the seconds from the kernel's boot to the start of a process, from its `stat`.
-pub(crate) fn start_in(stat: &str) -> Option<i64> {
+fn start_in(stat: &str) -> Option<i64> {
     // The process's name is in parentheses, and may contain anything.
     let ticks = stat.rsplit_once(") ")?.1.split(' ').nth(19)?;
     Some(ticks.parse::<i64>().ok()? / TICKS_PER_SECOND)
@@ -70,7 +70,7 @@ fn start(host: &Answers, pid: u32) -> Asked<Option<i64>> {
 }
 
 /// Returns for how many seconds a process has run; `None` if it does not exist.
-pub(super) fn age(host: &Answers, pid: u32) -> Asked<Option<i64>> {
+pub(crate) fn age(host: &Answers, pid: u32) -> Asked<Option<i64>> {
     let (clock, start) = (Clock::read(host), start(host, pid));
     Ok(clock?.uptime.zip(start?).map(|(uptime, start)| uptime - start))
 }
@@ -85,8 +85,16 @@ pub(crate) fn started(host: &Answers, pid: u32) -> Asked<Option<i64>> {
 
 /// Returns the arguments of a process.
 pub(crate) fn command_line(host: &Answers, pid: u32) -> Asked<Vec<String>> {
-    let bytes =
-        host.bytes(&format!("/proc/{pid}/cmdline"), 256 << 10)?.pop().map_or_default(|it| it.1);
+    strings(host, &format!("/proc/{pid}/cmdline"))
+}
+
+/// Returns the environment of a process, which may hold secrets.
+pub(crate) fn environment(host: &Answers, pid: u32) -> Asked<Vec<String>> {
+    strings(host, &format!("/proc/{pid}/environ"))
+}
+
+fn strings(host: &Answers, path: &str) -> Asked<Vec<String>> {
+    let bytes = host.bytes(path, 256 << 10)?.pop().map_or_default(|it| it.1);
     Ok(String::from_utf8_lossy(&bytes).split_terminator(['\0', '\n']).map(str::to_owned).collect())
 }
 

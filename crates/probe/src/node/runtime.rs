@@ -40,13 +40,10 @@ pub(super) fn files(host: &Answers, layout: &KubeLayout, unit: &str) -> Asked<Se
 }
 
 /// Returns `crictl` with the kubelet's endpoint, if the host has that client.
-pub(super) fn crictl(host: &Answers, layout: &KubeLayout) -> Asked<Option<Run>> {
-    Ok(binaries::find(host, layout, "crictl")?.map(|it| crictl_at(&it, &layout.runtime_socket)))
-}
-
-/// Returns the command that runs this `crictl`, for a socket unless that is empty.
-pub(crate) fn crictl_at(path: &str, socket: &str) -> Run {
-    Run::of(path).with((!socket.is_empty()).then(|| format!("--runtime-endpoint=unix://{socket}")))
+pub(crate) fn crictl(host: &Answers, layout: &KubeLayout) -> Asked<Option<Run>> {
+    let socket = Some(&*layout.runtime_socket).filter(|it| !it.is_empty());
+    let endpoint = socket.map(|it| format!("--runtime-endpoint=unix://{it}"));
+    Ok(binaries::find(host, layout, "crictl")?.map(|it| Run::of(&it).with(endpoint)))
 }
 
 /// Asks a running runtime. Also returns whether it has failed to answer. `errors` are the kubelet's.

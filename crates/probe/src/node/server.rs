@@ -6,12 +6,12 @@ use super::kubelet::MOST_ERRORS;
 use super::processes::Clock;
 use super::{last, own_state, quoted, runtime, service, shortened, system};
 use crate::collector::{Answers, Asked, Log, Run, all};
-use crate::server::{ServerLayout, datastore};
+use crate::server::{ServerLayout, deleted_database};
 use indexmap::IndexMap;
 use regex::regex;
 use rrecover_state::kube::facts::{CriFacts, InputFacts, NodeFacts};
 use rrecover_state::kube::own_state::Kind;
-use rrecover_state::kube::server::{PodFailure, ServerFacts};
+use rrecover_state::kube::server::{Datastore, PodFailure, ServerFacts};
 use rrecover_state::layout::KubeLayout;
 
 /// A server on a host.
@@ -19,11 +19,11 @@ pub(super) struct Server<'a> {
     pub(super) host: &'a Answers,
     pub(super) layout: &'a KubeLayout,
     pub(super) unit: &'a str,
-    pub(super) found: &'a ServerLayout<'a>,
+    pub(super) found: &'a ServerLayout,
 }
 
 /// Whether a server's unit is not simply running, so that its own state is inspected.
-pub(crate) fn is_down(host: &Answers, unit: &str) -> Asked<bool> {
+fn is_down(host: &Answers, unit: &str) -> Asked<bool> {
     let unit = host.unit(unit)?;
     Ok(unit.is_failing() || !unit.is_active())
 }
@@ -37,26 +37,31 @@ impl Server<'_> {
         let read_only = system::read_only(host, &found.directories());
         let listeners =
             if host.unit(unit)?.is_failing() { system::listeners(host) } else { Ok(Vec::new()) };
-        let (born, own_state) = (host.status(found.born), self.own_state());
+        let (born, own_state) = (host.status(&found.born), self.own_state());
         let (has_data, has_ca) =
-            (host.passes("-s", found.database().unwrap_or_default()), host.passes("-s", found.ca));
+            (host.passes("-s", found.database().unwrap_or_default()), host.passes("-s", &found.ca));
         let config = all(found.config.iter().map(|it| host.expanded(it)));
+        let deleted = found.database().map_or(Ok(None), |it| deleted_database(host, unit, it));
+        let token = if is_down(host, unit)? { found.token(host) } else { Ok(None) };
         let mut files = service::files(host, unit)?;
         files.reads.extend(config?.concat().into_iter().map(str::to_owned));
-        let others = Vec::from_iter(has_ca?.then(|| found.ca.to_owned()));
+        let others = Vec::from_iter(has_ca?.then(|| found.ca.clone()));
         let inputs = Inputs { services: vec![&files], others, ..Inputs::default() }.inspect(host);
         let server = ServerFacts {
             unit: unit.to_owned(),
             state: host.unit(unit)?.state(),
             service: service::with_exit(host, unit, files)?,
-            root: found.root.to_owned(),
-            config: found.config.first().map(ToString::to_string),
-            datastore: datastore(found.datastore, !has_data?),
+            root: found.root.clone(),
+            config: found.config.first().cloned(),
+            datastore: match found.datastore.clone() {
+                Datastore::Sqlite { path, .. } => Datastore::Sqlite { path, is_lost: !has_data? },
+                other => other,
+            },
             errors: errors?,
             born: born?.map(|it| it.written),
             created: None,
-            deleted: found.deleted.clone(),
-            has_token: found.has_token,
+            deleted: deleted?,
+            has_token: token?.is_some(),
             integrity: None,
             without_etcd: found.without_etcd,
             failing_pods: pods?,
@@ -74,16 +79,16 @@ impl Server<'_> {
         if !is_down(host, self.unit)? {
             return Ok(NodeFacts::default());
         }
-        let of_kind = |kind, patterns: &[&str]| {
-            Vec::from_iter(patterns.iter().map(|it| (kind, (*it).to_owned())))
+        let of_kind = |kind, patterns: &[String]| {
+            Vec::from_iter(patterns.iter().map(|it| (kind, it.clone())))
         };
         let others = of_kind(Kind::Stored, &found.stored)
             .into_iter()
             .chain(of_kind(Kind::Cache, &found.caches));
         let state_files = own_state::files(host, &self.layout.kubelet_root, others);
-        let runtime_database = found.containerd.map_or(Ok(None), |directories| {
-            let log =
-                Run::new("tail -n 3000 --").with([format!("{}/containerd.log", directories[0])]);
+        let runtime_database = found.containerd.as_ref().map_or(Ok(None), |directories| {
+            let directories = directories.each_ref().map(String::as_str);
+            let log = Run::tail(3000).with([format!("{}/containerd.log", directories[0])]);
             own_state::runtime_database(host, host.run(log.log(Log::ALL))?.lines, directories)
         })?;
         Ok(NodeFacts {
@@ -129,9 +134,7 @@ impl Server<'_> {
         if self.found.kubelet_log.is_empty() {
             return Ok(Vec::new());
         }
-        let log = Run::new("tail -n 3000 --")
-            .with([self.found.kubelet_log])
-            .log(Log::matching("^[EF][0-9]"));
+        let log = Run::tail(3000).with([&self.found.kubelet_log]).log(Log::matching("^[EF][0-9]"));
         let (lines, clock) = (self.host.run(log), Clock::read(self.host)?);
         let local = |ago: i64, format: &str| {
             let time = jiff::Timestamp::from_second(clock.now + clock.utc_offset - ago);
@@ -146,9 +149,11 @@ impl Server<'_> {
     /// Returns why each static pod that should run does not, if it has shown an error.
     fn failing_pods(&self) -> Asked<IndexMap<String, PodFailure>> {
         let runs = self.host.unit(self.unit)?.pid().is_some();
-        let stopped = self.found.stopped_pods.iter().filter(|_| runs);
-        let failures =
-            all(stopped.map(|pod| Ok(self.failure(pod)?.map(|it| ((*pod).to_owned(), it)))))?;
+        let failures = all(self.found.pods.iter().filter(|_| runs).map(|pod| {
+            let failure =
+                if self.found.runs_pod(self.host, pod)? { None } else { self.failure(pod)? };
+            Ok(failure.map(|it| ((*pod).to_owned(), it)))
+        }))?;
         Ok(failures.into_iter().flatten().collect())
     }
 
@@ -173,10 +178,10 @@ impl Server<'_> {
             .and_then(quoted)
         {
             let error = format!("the kubelet cannot start {pod}: {error}");
-            return Ok(Some(PodFailure { error, log: found.kubelet_log.to_owned() }));
+            return Ok(Some(PodFailure { error, log: found.kubelet_log.clone() }));
         }
         let runtime = Runtime {
-            root: found.containerd.map_or("", |it| it[0]),
+            root: found.containerd.as_ref().map_or("", |it| &it[0]),
             crictl: runtime::crictl(host, layout)?,
         };
         let attempt = logs?.first().map_or(Ok(None), |it| Attempt::read(host, &runtime, it.0))?;
@@ -223,9 +228,9 @@ mod tests {
         let mut layout = KubeLayout::usual();
         layout.pod_log_dir.value = place.root().to_owned();
         let found = ServerLayout {
-            root: place.root(),
-            kubelet_log: &place.path("kubelet.log"),
-            stopped_pods: vec!["etcd", "kube-apiserver", "kube-scheduler", "without-manifest"],
+            root: place.root().to_owned(),
+            kubelet_log: place.path("kubelet.log"),
+            pods: &["etcd", "kube-apiserver", "kube-scheduler", "without-manifest"],
             ..ServerLayout::default()
         };
         let pods = place
@@ -240,6 +245,6 @@ mod tests {
             error.starts_with("the kubelet cannot start") && error.contains("no such image"),
             "{error}"
         );
-        assert_eq!(log, found.kubelet_log);
+        assert_eq!(*log, found.kubelet_log);
     }
 }

@@ -75,7 +75,7 @@ pub(super) fn logs(
     prefix: &str,
 ) -> Asked<IndexMap<String, PodLog>> {
     let logs = all(restarts(host, layout, prefix)?.into_iter().map(|(pod, restarts, path)| {
-        let lines = host.run(Run::new("tail -n 15 --").with([path]))?.lines;
+        let lines = host.run(Run::tail(15).with([path]))?.lines;
         let tail = lines.iter().map(|it| shortened(it, 400).to_owned()).collect();
         Ok((pod.to_owned(), PodLog { restarts, tail }))
     }));
@@ -93,8 +93,7 @@ pub(crate) fn etcd_error(
     if host.contains(&["-aF", "Serving securely"], log)? || components?.is_settled(pod) {
         return Ok(None);
     }
-    let errors =
-        host.run(Run::new("tail -n 5000 --").with([log]).log(Log::matching("transport: ")))?.lines;
+    let errors = host.run(Run::tail(5000).with([log]).log(Log::matching("transport: ")))?.lines;
     let error =
         regex!(r#"transport: ((?:Error while dialing|authentication handshake failed)[^"]*)"#);
     let errors =

@@ -41,12 +41,12 @@ pub(crate) fn hostname(host: &Answers) -> Asked<&str> {
 
 /// Returns the lines of `ip -o address`.
 pub(crate) fn addresses(host: &Answers) -> Asked<&[String]> {
-    Ok(host.run(Run::new("ip -o address"))?.lines)
+    Ok(host.run(Run::new("ip -o address").untimed())?.lines)
 }
 
 /// Returns the host's name and its processor's architecture, as `uname` prints them.
 pub(crate) fn uname(host: &Answers) -> Asked<(&str, &str)> {
-    let lines = host.run(Run::new("uname -nm").required())?.lines;
+    let lines = host.run(Run::new("uname -nm").untimed())?.lines;
     Ok(lines.first().and_then(|it| it.split_once(' ')).unwrap_or_default())
 }
 
@@ -97,7 +97,7 @@ fn mounted<'a>(host: &'a Answers, points: Vec<&str>) -> Asked<Vec<&'a str>> {
 
 /// Returns the last three upgrades of related packages.
 fn upgrades(host: &Answers) -> Asked<Vec<(i64, String)>> {
-    let logs = Run::new("tail -q -n 2000 /var/log/dpkg.log /var/log/dnf.rpm.log");
+    let logs = Run::tail(2000).with(["/var/log/dpkg.log", "/var/log/dnf.rpm.log"]);
     let related = " (upgrade|Upgrade:) (kube|containerd|cri-|runc|docker|etcd)";
     let lines = host.run(logs.log(Log::matching(related)))?.lines;
     Ok(super::last(lines, 3).iter().filter_map(|it| upgrade(it)).collect())

@@ -103,7 +103,7 @@ impl<'a> Inspector<'a> {
         self.get(self.host.contains(&["-I", "."], path))
     }
 
-    pub(super) fn unit(&self, name: &str) -> Properties<'a> {
+    pub(crate) fn unit(&self, name: &str) -> Properties<'a> {
         self.get(self.host.unit(name))
     }
 

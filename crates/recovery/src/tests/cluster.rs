@@ -5,6 +5,7 @@
 
 use rrecover_ssh::fake::{Answer, FakeConnection};
 use rrecover_ssh::{Command, Connection, Pool, TransportError};
+use rrecover_testing::virtual_host::VirtualHost;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -167,7 +168,7 @@ impl Cluster {
         let fenced = command.script.strip_prefix("if [ -w /var/lib ]");
         let fenced = fenced.and_then(|script| script.split_once("\nfi\n"));
         let script = fenced.map_or(command.script.as_str(), |(_, script)| script);
-        if script.contains("section wal") && host == "node1" {
+        if script.contains("section user") && host == "node1" {
             self.happen();
         }
         let mut state = self.state();
@@ -180,13 +181,8 @@ impl Cluster {
             });
         }
         if script.contains("with_paths") {
-            return Ok(FakeConnection::says(collected(&state.hosts[host], script)));
-        }
-        if script.contains("section wal") {
-            return Ok(FakeConnection::says(look(&state, host)));
-        }
-        if script.contains("/v3/cluster/member/list") {
-            return Ok(FakeConnection::says(answers(&state, script)));
+            let said = files(&state, host).answer(script, |line| run(&state, line));
+            return Ok(FakeConnection::says(said));
         }
         if script.contains("/var/lib/rrecover/lock") {
             return Ok(lock(&mut state, host, command));
@@ -218,76 +214,66 @@ impl Cluster {
     }
 }
 
-/// What a host shows of itself, as the script that looks at it prints it.
-fn look(state: &State, name: &str) -> String {
+/// The unit and the files of a host.
+fn files(state: &State, name: &str) -> VirtualHost {
     let host = &state.hosts[name];
     let (active, pid) = if host.runs { ("active", 42) } else { ("inactive", 0) };
     let enabled = if host.data { "enabled" } else { "disabled" };
     let peers: Vec<String> =
         state.members.iter().map(|number| format!("etcd{number}={}", url(*number, 2380))).collect();
     let number: u64 = name.trim_start_matches("node").parse().unwrap();
-    let database = if host.runs || !host.data {
-        String::new()
-    } else {
-        format!("== database\n|{{\"revision\":{}}}\n", state.revision)
-    };
-    format!(
-        "== begin\n|1000 0\n== user\n|0\n\
-         == unit\n|LoadState=loaded\n|ActiveState={active}\n|UnitFileState={enabled}\n|MainPID={pid}\n|age 900\n\
-         == config\n|ETCD_NAME=etcd{number}\n|ETCD_ADVERTISE_CLIENT_URLS={}\n\
-         |ETCD_INITIAL_ADVERTISE_PEER_URLS={}\n|ETCD_INITIAL_CLUSTER={}\n\
-         == tools\n|etcd 3.5.16\n|etcdctl 3.5.16\n|etcdutl 3.5.16\n\
-         == data\n{database}== ca_key\n== log\n\
-         == client\n|/ca\n|/crt\n|/key\n== client_ca\n|x\n== client_certificate\n|x\n== client_key\n|x\n== end\n|1000 0\n",
+    let settings = format!(
+        "ETCD_NAME=etcd{number}\nETCD_ADVERTISE_CLIENT_URLS={}\nETCD_INITIAL_ADVERTISE_PEER_URLS={}\nETCD_INITIAL_CLUSTER={}\n",
         url(number, 2379),
         url(number, 2380),
         peers.join(",")
-    )
+    );
+    let data = ["snap/db", "wal/0.wal"]
+        .into_iter()
+        .filter(|_| host.data)
+        .map(|it| format!("/var/lib/etcd/member/{it}"));
+    let keys =
+        ["ca", "ca-key", "admin-a", "admin-a-key"].map(|it| format!("/etc/ssl/etcd/ssl/{it}.pem"));
+    let binaries = ["etcd", "etcdctl", "etcdutl"].map(|it| format!("/usr/local/bin/{it}"));
+    let others = data
+        .chain(keys)
+        .chain(binaries)
+        .chain(host.leftovers.iter().map(|it| format!("{it}/.complete")));
+    others
+        .fold(VirtualHost::default(), |all, path| all.file(&path, "x"))
+        .file("/var/lib/etcd/.keep", "")
+        .file("/etc/etcd.env", &settings)
+        .file("/proc/uptime", "900.0")
+        .file("/proc/42/stat", &format!("42 (etcd) S{}", " 0".repeat(20)))
+        .unit("etcd", &format!("ActiveState={active} UnitFileState={enabled} MainPID={pid}"))
 }
 
-/// What a host answers to a batch of the collector. It has only etcd's data directory, and what runs have left there.
-fn collected(host: &Host, script: &str) -> String {
-    const DATA: &str = "/var/lib/etcd";
-    let files = ["snap/db", "wal/0.wal"].into_iter().filter(|_| host.data);
-    let files: Vec<String> = files.map(|it| format!("{DATA}/member/{it}")).collect();
-    let proofs = host.leftovers.iter().flat_map(|it| [format!("{it}/"), format!("{it}/.complete")]);
-    let status = |(at, path)| format!("81a4|24576|{at}||{at}|0|1:{at}|0|root|root\t{path}");
-    let section = |request: &str| {
-        let (name, call) = request.strip_prefix("section ")?.split_once("; ")?;
-        let lines = match name.trim_matches('\'').split('#').next()? {
-            "test" if call.contains("with_paths -e") => {
-                [files.clone(), proofs.clone().collect(), vec![DATA.to_owned()]].concat()
-            }
-            "test" if call.contains("with_paths -d") => vec![DATA.to_owned()],
-            "test" if call.contains("with_paths -s") => files.clone(),
-            "status" => files.iter().chain(&host.leftovers).enumerate().map(status).collect(),
-            "df" => vec!["/dev/sda1 99999999 1 99999998 1% /".to_owned()],
-            "ls" | "dd" => Vec::new(),
-            _ => return None,
-        };
-        let lines: String = lines.iter().flat_map(|it| ["|", it, "\n"]).collect();
-        Some(format!("== {}\n|0\n{lines}", name.trim_matches('\'')))
+/// The output of a command on a host.
+fn run(state: &State, line: &str) -> Option<String> {
+    let asked = |kind| {
+        let (_, address) = line.split_once("https://10.0.0.")?;
+        let number = address[..1].parse().unwrap();
+        member(state, number, kind, &url(number, 2379)).map(|it| it.to_string())
     };
-    script.lines().filter_map(section).collect::<String>() + "== end\n"
+    match line {
+        _ if line.contains(" df ") => Some("/dev/sda1 99999999 1 99999998 1% /".to_owned()),
+        _ if line.contains(" ls ") || line.contains(" dd ") => Some(String::new()),
+        _ if line.ends_with("version") => Some(
+            ["etcd V", "etcdctl v", "etcdutl v"].map(|it| format!("{it}ersion: 3.5.16\n")).concat(),
+        ),
+        _ if line.contains("snapshot status") => {
+            Some(format!(r#"{{"hash":1,"revision":{}}}"#, state.revision))
+        }
+        _ if line.ends_with("endpoint status") => asked("status"),
+        _ if line.ends_with("/member/list") => asked("members"),
+        _ if line.contains("hashkv") => asked("hash"),
+        _ if line.ends_with("rrecover-probe") => asked("read"),
+        _ => None,
+    }
 }
 
 fn url(number: u64, port: u16) -> String {
     format!("https://10.0.0.{number}:{port}")
-}
-
-/// What members answer to `set -- … NUMBER KIND URL …`, asked with etcdctl on a host.
-fn answers(state: &State, script: &str) -> String {
-    let line = script.lines().next().unwrap_or_default();
-    let words: Vec<String> = line.split(' ').map(|word| word.replace('\'', "")).collect();
-    let mut text = String::new();
-    for question in words[7..].chunks(3) {
-        let [at, kind, url] = question else { break };
-        let number: u64 = url.trim_start_matches("https://10.0.0.")[..1].parse().unwrap();
-        let said = member(state, number, kind, url);
-        let said = said.map_or_else(|| "!connection refused".to_owned(), |json| json.to_string());
-        text.push_str(&format!("== {at} {kind}\n|{said}\n"));
-    }
-    text + "== end\n"
 }
 
 fn member(state: &State, number: u64, kind: &str, endpoint: &str) -> Option<Value> {
@@ -315,9 +301,7 @@ fn member(state: &State, number: u64, kind: &str, endpoint: &str) -> Option<Valu
             let members: Vec<Value> = state.members.iter().map(listed).collect();
             Some(json!({"header": header, "members": members}))
         }
-        hash if hash.starts_with("hash=") => {
-            Some(json!([{"Endpoint": endpoint, "HashKV": {"header": header, "hash": 1}}]))
-        }
+        "hash" => Some(json!([{"Endpoint": endpoint, "HashKV": {"header": header, "hash": 1}}])),
         _ => (leader != 0).then(|| json!({"header": header})),
     }
 }

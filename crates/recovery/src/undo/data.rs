@@ -18,7 +18,6 @@ use rrecover_formats::snapshot_file::inspect;
 use rrecover_playbook::journal::{Record, State};
 use rrecover_playbook::playbook;
 use rrecover_ssh::{Command, Sink};
-use rrecover_state::layout::Layout;
 use rrecover_steps::snapshot_of_aside;
 use serde_json::{Value, json};
 use std::path::PathBuf;
@@ -263,13 +262,14 @@ impl Search<'_> {
                 continue;
             }
             let known = self.best.as_ref().map_or(-1, |best| best.file.revision);
-            let layout = super::kept::layout(self.with.pool, &item.host, &paths).await;
-            let layout = layout.unwrap_or_else(|_| Layout::declared(&paths));
-            let run = &session.run_id;
-            let (pool, host) = (self.with.pool, &item.host);
+            let (run, pool, host) = (&session.run_id, self.with.pool, &item.host);
             let read = |script| as_root(pool, host, Command::new(script).deadline(COPYING));
-            let script =
-                snapshot_of_aside((&layout, &paths), host, &item.path, run, known, read).await;
+            let script = match super::kept::layout(pool, host, &paths).await {
+                Ok(layout) => {
+                    snapshot_of_aside((&layout, &paths), host, &item.path, run, known, read).await
+                }
+                Err(reason) => Err(reason),
+            };
             let note = |reason| {
                 self.problems.push(format!("cannot read `{}` on {host}: {reason}", item.path));
             };

@@ -1,17 +1,16 @@
 # shellcheck shell=sh
-# Defines what a salvage with holes needs of a k3s server. `hold_file` and `prepare_sandbox` require `locate_server`.
-: inputs "${server_config-} ${server_port-}"
+# Defines what a salvage with holes needs of a k3s server.
+: inputs "${server_config-} ${server_encrypts-} ${server_port-}"
 : outputs "${etcd_pid-} ${hold_setting-} ${server_process-}"
 
 # The configuration file that stops the controller manager, and its content.
 hold_file() { printf '%s\n' "${server_config%% *}.d/zz-rrecover-salvage.yaml"; }
 hold_setting='disable-controller-manager: true'
 
-# Passes the token and the setting for Secrets into the sandbox.
+# Passes the token, which is the first line of standard input, and the setting for Secrets into the sandbox.
 prepare_sandbox() {
-	K3S_TOKEN=$(server_token) encrypts=false
-	! server_encrypts || encrypts=true
-	export K3S_TOKEN encrypts
+	IFS= read -r K3S_TOKEN
+	export K3S_TOKEN encrypts="$server_encrypts"
 }
 
 # In the sandbox, makes `snapshot.db` the SQLite database of a server that has only an API server.

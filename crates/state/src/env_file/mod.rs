@@ -76,6 +76,11 @@ impl EnvFile {
         keys
     }
 
+    /// Returns each of [`Self::keys`] with its value.
+    pub fn pairs(&self) -> Vec<(String, String)> {
+        self.keys().into_iter().filter_map(|key| Some((key.to_owned(), self.get(key)?))).collect()
+    }
+
     /// The file's text.
     pub fn render(&self) -> String {
         self.lines
@@ -99,6 +104,14 @@ impl EnvFile {
             data_dir: text("ETCD_DATA_DIR"),
             wal_dir: text("ETCD_WAL_DIR"),
         }
+    }
+}
+
+impl FromIterator<(String, String)> for EnvFile {
+    fn from_iter<T: IntoIterator<Item = (String, String)>>(settings: T) -> Self {
+        let mut file = Self::default();
+        settings.into_iter().for_each(|(key, value)| file.set(&key, &value));
+        file
     }
 }
 

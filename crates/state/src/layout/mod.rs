@@ -5,11 +5,13 @@
 
 mod configuration;
 mod facts;
+mod installation;
 
 pub use super::directory::parent;
-pub use super::kube::layout::{KubeLayout, Located, Origin, Sources};
-pub use configuration::Configuration;
+pub use super::kube::layout::{KubeLayout, Located, Origin, Sources, documents, unit_variables};
+pub use configuration::{Configuration, variable_of_flag};
 pub use facts::{Facts, File, UnitFacts};
+pub use installation::{Installation, KEPT_BINARIES, STOPPED_MANIFEST};
 
 use super::directory::usable;
 use super::kube::last_ran::secrets::shown_value;
@@ -18,6 +20,7 @@ use super::paths::EtcdPaths;
 use crate::kube::manifest::PodManifest;
 use indexmap::IndexMap;
 use serde::{Deserialize, Serialize, Serializer};
+use std::borrow::Cow;
 
 pub const ETCD_BINARIES: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
 /// The binaries whose paths a [`Layout`] records.
@@ -61,6 +64,9 @@ pub struct Layout {
     /// Where Kubernetes is; `None` if it was not probed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kubernetes: Option<Box<KubeLayout>>,
+    /// What runs etcd. Playbooks do not see it.
+    #[serde(skip)]
+    pub installation: Box<Installation>,
 }
 
 /// One value of etcd's configuration.
@@ -89,6 +95,7 @@ impl Layout {
             data_dir: paths.data_dir.clone(),
             cert_dir: paths.cert_dir.clone(),
             members_file: paths.env_file.clone(),
+            installation: Box::new(Installation::declared(paths)),
             ..Self::default()
         }
     }
@@ -132,6 +139,19 @@ impl Layout {
             layout.take_directories(configuration);
         }
         layout
+    }
+
+    /// Returns the layout of Kubernetes: as it was probed, or else as the inventory's paths suggest.
+    pub fn kubernetes_or(&self, declared: &EtcdPaths) -> Cow<'_, KubeLayout> {
+        self.kubernetes.as_deref().map_or_else(|| Cow::Owned(declared.into()), Cow::Borrowed)
+    }
+
+    /// The directory of the binary that a unit runs as a member, unless that is in a container.
+    pub fn etcd_bin_dir(&self) -> Option<&str> {
+        self.binaries
+            .get("etcd")
+            .filter(|_| self.has_member() && !self.in_container)
+            .map(|it| parent(it))
     }
 
     /// The manifest of etcd's static pod, also if it was moved aside.
@@ -272,7 +292,7 @@ fn settings(configuration: &Configuration) -> IndexMap<String, Setting> {
 }
 
 /// Whether a variable is a setting of etcd that cannot hold a password.
-fn is_shown(key: &str) -> bool {
+pub fn is_shown(key: &str) -> bool {
     key.starts_with("ETCD_") && !key.contains("PASSWORD") && !key.starts_with("ETCD_DISCOVERY")
 }
 

@@ -51,20 +51,6 @@ pub struct Source {
 }
 
 impl Source {
-    /// Parses the output of `print_unsafe_candidates`: `>NAME`, then the source's lines, each prefixed with a space.
-    pub fn all<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Self> {
-        let mut sources: Vec<Self> = Vec::new();
-        for line in lines {
-            if let Some(name) = line.strip_prefix('>') {
-                sources.push(Self { name: name.to_owned(), text: String::new() });
-            } else if let (Some(line), Some(source)) = (line.strip_prefix(' '), sources.last_mut())
-            {
-                source.text.extend([line, "\n"]);
-            }
-        }
-        sources
-    }
-
     pub fn is_file(&self) -> bool {
         self.name.starts_with('/')
     }

@@ -8,7 +8,8 @@ use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_clients::{data_dir, etcdctl};
-use rrecover_shell::PREAMBLE;
+use rrecover_probe::server_layout;
+use rrecover_shell::{PREAMBLE, SERVER_PODS, adapt};
 use rrecover_state::distribution::Distribution;
 
 pub(super) struct EmbeddedEtcd;
@@ -65,6 +66,8 @@ impl Module for EmbeddedEtcd {
         if context.check {
             return Ok(Outcome::changed(format!("would start {} with {arguments}", paths.unit)));
         }
+        let server =
+            server_layout(&*context.connection, context.run_as.clone(), &paths.unit).await?;
         HostScript::default()
             .set("unit", &paths.unit)
             .set("data_dir", &data_dir)
@@ -76,7 +79,9 @@ impl Module for EmbeddedEtcd {
             .set("token_file", &given(args, "token_file")?.unwrap_or_default())
             .set("arguments", &arguments)
             .then(PREAMBLE)
-            .then(&rrecover_probe::server_layout())
+            .then(&server.variables())
+            .then(&adapt::server())
+            .then(SERVER_PODS)
             .then(data_dir::PROCESS)
             .then(START)
             .run(context, "starting the server", &format!("systemctl start {}", paths.unit))

@@ -105,7 +105,6 @@ if command -v flock >/dev/null 2>&1; then
 fi
 
 forget
-locate_server "$unit" || :
 # Before it starts etcd, a server with static pods may take five minutes to remove old ones, and then imports their images.
 seconds=600
 [ -z "$server_pods" ] || seconds=1500

@@ -1,10 +1,11 @@
 //! Tests where a stopped etcd pod's binaries come from, with a real containerd and Docker, and CRI-O's real storage.
 
 use crate::testing::task;
+use rrecover_ssh::LocalConnection;
 use rrecover_state::paths::EtcdPaths;
 use rrecover_testing::containerd::{Containerd, Registry};
 use rrecover_testing::etcd::{Elsewhere, context, programs};
-use rrecover_testing::write_script;
+use rrecover_testing::{completed, write_script};
 use serde_json::json;
 use std::path::Path;
 use std::process::Command;
@@ -39,7 +40,9 @@ fn on_host(place: &Path, installed: &str, script: &str) -> String {
         bin_dir: at("bin"),
         ..EtcdPaths::default()
     };
-    let located = rrecover_shell::for_declared_etcd(&paths, "node1")
+    let (host, declared) = (LocalConnection::new(at("")), paths.clone());
+    let layout = completed(async move { rrecover_probe::layout(&host, None, &declared).await });
+    let located = rrecover_shell::for_etcd(&layout.unwrap(), &paths, "node1")
         .replace("/var/lib/rrecover", &at("kept"));
     let mut shell = Command::new("sh");
     shell.args([

@@ -1,11 +1,10 @@
 # shellcheck shell=sh
 # Verifies that the running etcd accepts the new certificate (standard input) before the old one is replaced. etcd
 # trusts the CA that it was started with, whatever `ca.pem` contains now, so a certificate from another CA would
-# partition the member at its next connection. Skipped if etcd is not running. Requires on_host.sh.
+# partition the member at its next connection. Requires on_host.sh.
 : inputs "${cert_dir-} ${directory-} ${host-} ${kind-} ${signer-}"
 
 umask 077
-case $(service_state) in *ActiveState=active*) ;; *) exit 0 ;; esac
 url=$(setting ETCD_LISTEN_PEER_URLS)
 url=${url%%,*}
 case $url in https://*) ;; *) exit 0 ;; esac

@@ -17,6 +17,7 @@ use rrecover_shell::CA;
 use rrecover_ssh::Input;
 use rrecover_state::kube::ca_key::CaKey;
 use rrecover_state::layout::{Layout, parent};
+use rrecover_state::status::Unit;
 
 /// The default subject alternative names, as in Kubespray's `etcd_cert_alt_names`.
 const ALT_NAMES: [&str; 4] =
@@ -219,7 +220,7 @@ impl Issue<'_> {
             Some(exchange) => exchange.signed(&self.file_name(found), &request).await?,
             None => self.sign(found, &request, &extensions).await?,
         } + &model.chain;
-        if for_peers {
+        if for_peers && etcdctl::state(context, layout).await?.unit == Unit::Active {
             etcdctl::script_of(layout, context, self.args)?
                 .then(self.script(found).text())
                 .set("signer", self.signer.name())

@@ -18,7 +18,7 @@ use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 pub(super) use adapt::{renamed, split};
 use async_trait::async_trait;
 use rrecover_clients::etcdctl::{self, ENV_FILE, MANIFEST_DIR, STATIC_POD};
-use rrecover_state::layout::{File, Layout};
+use rrecover_state::layout::File;
 use rrecover_state::paths::{Deployment, env_file};
 use serde_json::Value;
 pub(super) use write::{Kept, write};
@@ -67,13 +67,15 @@ impl Module for EtcdConfig {
         if declared.deployment == Some(Deployment::Container) {
             return Ok(Outcome::ok("etcd's container keeps its existing arguments"));
         }
-        let own = unit::read(context, args).await?;
-        if declared.deployment != Some(Deployment::Host) {
-            let on_host = etcdctl::script_of(&Layout::of(&own, &declared), context, args)?;
-            if let Some(manifest) = pod::Manifest::find(context, on_host).await? {
-                return manifest.change(context, args, &settings).await;
-            }
+        if declared.deployment != Some(Deployment::Host)
+            && let layout = etcdctl::layout(context, args).await?
+            && layout.installation.is(Deployment::Kubeadm)
+            && let Some(manifest) =
+                pod::Manifest::find(context, etcdctl::script_of(&layout, context, args)?).await?
+        {
+            return manifest.change(context, args, &settings).await;
         }
+        let own = unit::read(context, args).await?;
         Box::pin(unit::change(context, args, &own, &settings)).await
     }
 }

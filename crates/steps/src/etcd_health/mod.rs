@@ -73,7 +73,9 @@ impl Module for EtcdHealth {
         }
         let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
         let polls = whole_number(args, "polls")?.unwrap_or(GOOD_POLLS).max(1);
-        let watch = args.boolean("fail_on_exit", false)?.then(ExitWatch::default);
+        let watch = args
+            .boolean("fail_on_exit", false)?
+            .then_some(ExitWatch::new(etcdctl::paths(context, args)?));
         let view = etcdctl
             .settle_watching(deadline, polls, |view| wanted.holds(view, whole), watch)
             .await?;

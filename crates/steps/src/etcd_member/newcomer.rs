@@ -1,10 +1,14 @@
 //! Tracks the progress of a joining member on its host, and explains why it has stalled.
 
-use crate::host_script::HostScript;
 use crate::{Args, Context, ModuleError};
+use rrecover_base::quote;
 use rrecover_clients::etcdctl::{self, pause};
 use rrecover_formats::log;
-use rrecover_ssh::Output;
+use rrecover_probe::collector::Answers;
+use rrecover_probe::member;
+use rrecover_state::layout::Layout;
+use rrecover_state::paths::Deployment;
+use rrecover_state::status::Unit;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -18,17 +22,12 @@ const FOR_KUBELET: Duration = Duration::from_secs(90);
 /// The assumed rate at which a member reads its database, in bytes per second.
 const READ_RATE: u64 = 50_000_000;
 
-/// A shell line that exits unless etcd is still starting, that is, running but not yet serving clients.
-const STARTING: &str = "service_state | grep -q '^ActiveState=activating' || exit 1";
-
-/// Lists snapshot files. A snapshot from the leader is `*.snap.db` until it is applied; `*.snap` is its metadata.
-const SNAPSHOTS: &str = "ls \"$(setting ETCD_DATA_DIR)/member/snap\" 2>/dev/null || :";
-
 /// A joining member, monitored through commands on its host.
 pub(super) struct Newcomer {
     host: Context,
-    /// The script prefix that locates etcd on the host.
-    on_host: HostScript,
+    args: Args,
+    /// The host's layout at the last look.
+    layout: Layout,
     /// How long the member may go without progress.
     patience: Duration,
     /// Extra time that the member is allowed for loading its database.
@@ -49,7 +48,8 @@ impl Newcomer {
     ) -> Result<Self, ModuleError> {
         let host = context.on(host).await?;
         Ok(Self {
-            on_host: etcdctl::on_host(&host, args).await?,
+            layout: etcdctl::layout(&host, args).await?,
+            args: args.clone(),
             host,
             patience,
             reading: Duration::ZERO,
@@ -66,18 +66,19 @@ impl Newcomer {
 
     /// Probes the member, and returns an error message if it has stalled. `progress` is the state that peers report.
     pub(super) async fn stands_still(&mut self, progress: &str) -> Option<String> {
-        let script = self.on_host.clone().then(include_str!("newcomer.sh"));
         // If the probe itself fails, etcd's state is unknown, so do not report a stall.
-        let output = script.output(&self.host).await.ok()?.stdout_text();
-        let value =
-            |name: &str| output.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
-        self.complaint = complaint_in(&output);
-        let awaits_kubelet = value("awaits").is_some();
-        let now = format!("{progress} {awaits_kubelet} {}", value("kilobytes").unwrap_or_default());
+        let (layout, seen) =
+            etcdctl::with_layout(&self.host, &self.args, "progress", member::progress)
+                .await
+                .ok()?;
+        (self.layout, self.complaint) = (layout, log::complaint(&seen.log));
+        let awaits_kubelet = seen.awaits_kubelet;
+        let now = format!("{progress} {awaits_kubelet} {}", seen.size);
         let limit = self.patience + if awaits_kubelet { FOR_KUBELET } else { self.reading };
         match &self.seen {
-            Some((before, since)) if *before == now => (since.elapsed() >= limit)
-                .then(|| self.reason(value("state").unwrap_or_default(), limit)),
+            Some((before, since)) if *before == now => {
+                (since.elapsed() >= limit).then(|| self.reason(seen.state.unit, limit))
+            }
             _ => {
                 self.seen = Some((now, Instant::now()));
                 None
@@ -88,14 +89,18 @@ impl Newcomer {
     /// Returns whether etcd's unit has finished starting, and so serves clients. Waits until `end` at most, and stops
     /// waiting shortly after the member has applied the leader's snapshot.
     pub(super) async fn serves(&self, end: Instant) -> bool {
-        let starts = self.on_host.clone().then(STARTING).then(SNAPSHOTS);
+        let read = |host: &Answers| {
+            let has_data = member::has_applied_snapshot(host, &self.layout);
+            Ok((member::state(host, &self.layout.installation)?.unit, has_data?))
+        };
         let (begun, mut has_data) = (Instant::now(), false);
-        while let Some(output) = starts.output(&self.host).await.ok().filter(Output::success) {
+        while let Ok((Unit::Activating, has_applied)) =
+            etcdctl::read(&self.host, "starting", read).await
+        {
             if has_data || Instant::now() >= end {
                 return false;
             }
-            let files = output.stdout_text();
-            has_data = files.contains(".snap\n") && !files.contains(".snap.db\n");
+            has_data = has_applied;
             pause(begun).await;
         }
         true
@@ -107,17 +112,22 @@ impl Newcomer {
         if std::mem::replace(&mut self.woken, true) {
             return;
         }
-        let restart = "[ \"$deployment$pod\" != host ] || systemctl --no-block restart \"$unit\"";
-        // If the restart fails, etcd still retries by itself.
-        drop(self.on_host.clone().then(STARTING).then(restart).output(&self.host).await);
+        let (etcd, state) = (&self.layout.installation, etcdctl::state(&self.host, &self.layout));
+        if etcd.is(Deployment::Host)
+            && !etcd.is_pod
+            && state.await.is_ok_and(|it| it.unit == Unit::Activating)
+        {
+            // If the restart fails, etcd still retries by itself.
+            drop(self.host.sh(format!("systemctl --no-block restart {}", quote(&etcd.unit))).await);
+        }
     }
 
-    fn reason(&self, state: &str, waited: Duration) -> String {
+    fn reason(&self, state: Unit, waited: Duration) -> String {
         let host = self.host.connection.host();
         let still = format!("no progress for {} s", waited.as_secs());
         match &self.complaint {
             Some(complaint) => format!("{still}; etcd on {host} logs: {complaint}"),
-            None if state == "active" => format!("{still}; etcd is running on {host}"),
+            None if state == Unit::Active => format!("{still}; etcd is running on {host}"),
             None => format!("{still}; etcd is not running on {host}"),
         }
     }
@@ -125,13 +135,7 @@ impl Newcomer {
 
 /// Returns the problem that kubeadm's etcd reports in its log on the task's host, if any.
 pub(crate) async fn complaint_of_pod(context: &Context, args: &Args) -> Option<String> {
-    let script = etcdctl::on_host(context, args).await.ok()?;
-    let script = script.then("[ \"$deployment\" = kubeadm ] || exit 0");
-    let output = script.then(include_str!("newcomer.sh")).output(context).await.ok()?;
-    complaint_in(&output.stdout_text())
-}
-
-fn complaint_in(output: &str) -> Option<String> {
-    let log: Vec<&str> = output.lines().filter_map(|line| line.strip_prefix("log ")).collect();
-    log::complaint(&log.join("\n"))
+    let (layout, seen) =
+        etcdctl::with_layout(context, args, "progress", member::progress).await.ok()?;
+    log::complaint(&seen.log).filter(|_| layout.installation.is(Deployment::Kubeadm))
 }

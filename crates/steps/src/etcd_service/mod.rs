@@ -20,8 +20,12 @@ use futures_util::future::join;
 use rrecover_base::quote;
 use rrecover_clients::RELABEL;
 use rrecover_clients::etcdctl::{self, LISTENER};
+use rrecover_probe::server_layout;
+use rrecover_shell::SERVER_PODS;
 use rrecover_state::distribution::Distribution;
+use rrecover_state::layout::Layout;
 use rrecover_state::paths::Deployment;
+use rrecover_state::status::Unit;
 use rrecover_state::unsafe_settings::FORCE;
 use serde_json::{Map, json};
 
@@ -79,14 +83,13 @@ impl Module for EtcdService {
 
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let layout = etcdctl::layout(context, args).await?;
-        let on_host = etcdctl::script_of(&layout, context, args)?;
         let edited = match state(args).as_str() {
             "stopped" => Vec::new(),
-            _ => unsafe_settings::remove(context, args, &on_host).await?,
+            _ => unsafe_settings::remove(context, args, &layout).await?,
         };
         let outcome = match state(args).as_str() {
             "restartable" => Outcome::ok("etcd can be restarted safely"),
-            _ => start_or_stop(context, args, &layout.unit, on_host).await?,
+            _ => start_or_stop(context, args, &layout).await?,
         };
         if edited.is_empty() {
             return Ok(outcome);
@@ -100,32 +103,23 @@ impl Module for EtcdService {
 async fn start_or_stop(
     context: &Context,
     args: &Args,
-    unit: &str,
-    on_host: HostScript,
+    layout: &Layout,
 ) -> Result<Outcome, ModuleError> {
-    let paths = etcdctl::paths(context, args)?;
+    let (paths, unit) = (etcdctl::paths(context, args)?, &*layout.unit);
     if is_started(args) && !context.check && paths.deployment != Some(Deployment::Kubeadm) {
         context.must("preparing the unit", format!("unit={}\n{PREPARE}", quote(unit))).await?;
     }
     if Distribution::of_server(unit).is_some() && !is_started(args) {
         return stop_server(context, args, unit).await;
     }
-    let unit = || change_unit(context, args, unit);
-    if paths.deployment == Some(Deployment::Host) && !paths.may_be_a_pod() {
-        return unit().await;
-    }
-    let script = on_host
-        .clone()
-        .then("by=${pod:-$deployment}; echo \"$by\"; [ \"$by\" = host ] || service_state")
-        .run(context, "checking how etcd is run", "systemctl show etcd")
-        .await?;
-    let seen = script.stdout_text();
-    let Some(what @ ("pod" | "container")) = seen.lines().next() else {
-        return unit().await;
+    let what = match &layout.installation {
+        etcd if etcd.is_pod => "pod",
+        etcd if etcd.is(Deployment::Container) => "container",
+        _ => return change_unit(context, args, unit).await,
     };
-    let says = |line: &str| seen.lines().any(|one| one == line);
     // Check both enabled and running: the kubelet may back off for minutes before it starts a pod.
-    let (on, runs) = (says("UnitFileState=enabled"), says("ActiveState=active"));
+    let state = etcdctl::state(context, layout).await?;
+    let (on, runs) = (state.is_enabled, state.unit == Unit::Active);
     let started = is_started(args);
     let pods = restart_pods(args)?.filter(|_| started);
     if (on, runs) == (started, started) && pods.is_none() {
@@ -138,7 +132,7 @@ async fn start_or_stop(
     }
     let did = format!("{done} etcd's {what}");
     let grace = whole_number(args, "grace")?.map(|seconds| seconds.to_string());
-    on_host
+    etcdctl::script_of(layout, context, args)?
         .set("grace", &grace.unwrap_or_default())
         .set("briefly", if args.boolean("briefly", false)? { "yes" } else { "" })
         .set("restart_pods", &pods.unwrap_or_default())
@@ -157,11 +151,12 @@ async fn start_or_stop(
 /// Stops a server, and then the static pods that it leaves running.
 async fn stop_server(context: &Context, args: &Args, unit: &str) -> Result<Outcome, ModuleError> {
     let outcome = change_unit(context, args, unit).await?;
+    let server = server_layout(&*context.connection, context.run_as.clone(), unit).await?;
     let stop = if context.check { "" } else { "stop_server_pods" };
     let running = HostScript::default()
-        .set("unit", unit)
-        .then(&rrecover_probe::server_layout())
-        .then("locate_server \"$unit\"; server_pod_processes $server_pods")
+        .then(&server.variables())
+        .then(SERVER_PODS)
+        .then("server_pod_processes $server_pods")
         .then(stop)
         .run(context, "stopping the server's static pods", "stop_server_pods")
         .await?;

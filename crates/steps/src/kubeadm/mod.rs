@@ -333,7 +333,7 @@ impl Join {
     ) -> Result<(), ModuleError> {
         let script = script_of(&self.layout).set("patches", patches);
         let script = script.set("directory", &self.directory).set("limit", &self.limit.to_string());
-        let script = script.then(rrecover_probe::REQUEST).then(include_str!("join.sh"));
+        let script = script.then(rrecover_shell::REQUEST).then(include_str!("join.sh"));
         let deadline = context.deadline.max(Duration::from_secs(self.limit + 30));
         let output =
             script.output_with(context, Input::Bytes(text.into_bytes().into()), deadline).await?;

@@ -18,7 +18,6 @@ move() {
 
 hold() {
 	if [ -n "$unit" ]; then
-		locate_server "$unit"
 		file=$(hold_file)
 		mkdir -p "${file%/*}" && printf '%s\n' "$hold_setting" >"$file" || exit
 		relabel "$file"
@@ -41,7 +40,6 @@ hold() {
 
 release() {
 	if [ -n "$unit" ]; then
-		locate_server "$unit"
 		rm -f "$(hold_file)"
 		! systemctl is-active --quiet "$unit" || systemctl restart "$unit"
 		return

@@ -181,17 +181,19 @@ impl Task<'_> {
         let (context, unit) = (self.context, etcdctl::paths(self.context, self.args)?.unit);
         let has_unit =
             Distribution::find(|it| it.server.as_ref().is_some_and(|server| server.unit == unit));
-        let script =
-            if let Some(own) = has_unit.and_then(|it| rrecover_shell::Scripts::of(it).salvage) {
-                Self::script().set("unit", &unit).then(&server_layout()).then(own)
-            } else {
-                let layout = kube_layout(context, self.args).await?;
-                let pod = "kube-controller-manager";
-                let manifest = layout.pod(pod).map_or_default(|it| it.path.clone());
-                let script =
-                    script_of(&layout).then(SYNC_DISKS).set("unit", "").set("manifest", &manifest);
-                script.set("PROCESS", pod).set("WAIT", "120").then(&container_script())
-            };
+        let script = if let Some(own) =
+            has_unit.and_then(|it| rrecover_shell::Scripts::of(it).salvage)
+        {
+            let server = server_layout(&*context.connection, context.run_as.clone(), &unit).await?;
+            Self::script().set("unit", &unit).then(&server.variables()).then(own)
+        } else {
+            let layout = kube_layout(context, self.args).await?;
+            let pod = "kube-controller-manager";
+            let manifest = layout.pod(pod).map_or_default(|it| it.path.clone());
+            let script =
+                script_of(&layout).then(SYNC_DISKS).set("unit", "").set("manifest", &manifest);
+            script.set("PROCESS", pod).set("WAIT", "120").then(&container_script())
+        };
         let script = script.then(RELABEL).then(include_str!("controllers.sh")).then(call);
         script.run(context, "changing the controller manager", call).await.map(drop)
     }

@@ -294,7 +294,7 @@ impl Pod {
             .set("POD_UID", self.uid.as_deref().unwrap_or_default())
             .set("AT_ONCE", if self.graceful { "" } else { "yes" })
             .then(&container_script())
-            .then(rrecover_probe::REQUEST)
+            .then(rrecover_shell::REQUEST)
             .then(READY)
     }
 

@@ -22,7 +22,9 @@ impl Relay {
         let script = format!("token={token}\n{}", include_str!("relay.sh"));
         let prepared =
             prepare(&script, None, &connection.user, connection.quirks.shell(), None).ok()?;
-        let (read, running) = send(connection, channel, prepared.script, false).await.ok()?;
+        // dash would wait for it in a process of its own.
+        let line = format!("exec {}", prepared.script);
+        let (read, running) = send(connection, channel, line, false).await.ok()?;
         Some(Self { read, running, token })
     }
 

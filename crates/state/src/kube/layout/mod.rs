@@ -13,4 +13,4 @@ mod tests;
 
 pub use kube_layout::KubeLayout;
 pub use located::{Located, Origin};
-pub use sources::Sources;
+pub use sources::{Sources, documents, unit_variables};

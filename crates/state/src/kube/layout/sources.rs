@@ -103,20 +103,12 @@ impl<'a> Reader<'a> {
         found
     }
 
-    /// Parses the files that match a pattern as YAML or JSON. Of a damaged file, the intact lines count.
+    /// Parses the files that match a pattern as [`documents`].
     pub(super) fn yaml(&mut self, pattern: &str) -> Documents {
-        let mut all = Vec::new();
-        for (path, text) in self.files(pattern) {
-            let by_line = |_| {
-                text.lines()
-                    .flat_map(|line| rrecover_base::yaml::parse("", line))
-                    .flatten()
-                    .collect()
-            };
-            let documents = rrecover_base::yaml::parse("", text).unwrap_or_else(by_line);
-            all.extend(documents.iter().map(|it| (path.clone(), it.value())));
-        }
-        Documents(all)
+        let of_file = |(path, text): (&'a String, &String)| {
+            documents(text).into_iter().map(move |it| (path.clone(), it))
+        };
+        Documents(self.files(pattern).into_iter().flat_map(of_file).collect())
     }
 
     /// Returns the values of a public field of a kubeconfig; `None` if the file does not exist.
@@ -192,9 +184,16 @@ impl<'a> Reader<'a> {
     }
 }
 
+/// Parses a text as YAML or JSON. Of a damaged one, the intact lines count.
+pub fn documents(text: &str) -> Vec<Value> {
+    let parse = |text| rrecover_base::yaml::parse("", text);
+    let by_line = |_| text.lines().flat_map(parse).flatten().collect();
+    parse(text).unwrap_or_else(by_line).iter().map(rrecover_base::yaml::Node::value).collect()
+}
+
 /// Returns the variables of a loaded `unit`: its `Environment`, as `systemctl show` prints it, and then its environment
 /// `files`, each with its path.
-fn unit_variables<'a>(
+pub fn unit_variables<'a>(
     unit: &str,
     shown: &str,
     files: impl Iterator<Item = (&'a String, &'a String)>,

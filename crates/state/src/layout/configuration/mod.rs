@@ -14,6 +14,7 @@ use crate::env_file::spelled;
 use crate::paths::{EtcdPaths, env_file};
 use crate::syntax::{self, Span};
 use assignment::{Assignment, Syntax};
+pub use read::variable_of_flag;
 use read::{Reader, Reading};
 
 /// The default unit name. Other units are searched for etcd only if the inventory uses this default.
@@ -65,6 +66,20 @@ impl Configuration {
         };
         found.reading.missing.extend(missing);
         found
+    }
+
+    /// Returns the settings in the `text` of an etcd configuration file, by variable name. Of a damaged file, the intact
+    /// lines count.
+    pub fn of_file(text: &str) -> impl Iterator<Item = (String, String)> + use<> {
+        let facts = Facts::default();
+        let mut reader = Reader::new(&facts, "");
+        reader.read_yaml("", text);
+        if reader.found.assignments.is_empty() {
+            let intact =
+                regex::regex!(r"(?m)^(  )?[a-z][a-z-]*:( [\w/][[:graph:]]*)?\n").find_iter(text);
+            reader.read_yaml("", &intact.map(|it| it.as_str()).collect::<String>());
+        }
+        reader.found.assignments.into_iter().filter_map(|(key, it)| Some((key, it.value?)))
     }
 
     fn read(facts: Facts, unit: Option<String>, env_file: Option<String>) -> Self {

@@ -171,9 +171,12 @@ impl<'a> Reader<'a> {
         let path = self.found.absolute(path);
         self.found.assignments.retain(|name, _| name == KEY || !name.starts_with("ETCD_"));
         let Some(text) = self.open(&path) else { return };
-        let documents = yaml::parse(&path, text).unwrap_or_default();
-        if let Some(document) = documents.first() {
-            self.read_mapping(&path, text, document, "");
+        self.read_yaml(&path, text);
+    }
+
+    pub(super) fn read_yaml(&mut self, path: &str, text: &str) {
+        if let Some(document) = yaml::parse(path, text).unwrap_or_default().first() {
+            self.read_mapping(path, text, document, "");
         }
     }
 
@@ -221,7 +224,7 @@ impl Reading {
 }
 
 /// Converts a flag name to its environment variable: `data-dir` to `ETCD_DATA_DIR`.
-pub(super) fn variable_of_flag(flag: &str) -> String {
+pub fn variable_of_flag(flag: &str) -> String {
     format!("ETCD_{}", flag.to_ascii_uppercase().replace('-', "_"))
 }
 
