@@ -155,7 +155,7 @@ pub(crate) fn is_key_of(host: &Answers, key: &str, files: &[&str]) -> Asked<bool
         return exists;
     };
     let public =
-        Run::of(openssl).with(["pkey", "-passin", "pass:", "-pubout", "-in", key]).required();
+        Run::of(openssl).with(["pkey", "-passin", "pass:", "-pubout", "-in", key]).untimed();
     let public = exists.and_then(|_| host.run(public))?.lines.join("\n");
     let public = SubjectPublicKeyInfoDer::from_pem_slice(public.as_bytes()).ok();
     let public = public

@@ -11,7 +11,7 @@ use rrecover_ssh::{Command, Connection, RunAs};
 use rrecover_state::status::{DataContent, DataTime, EtcdHost, Progress, StoredMember};
 use rrecover_state::version::Version;
 use std::cell::Cell;
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
@@ -30,7 +30,9 @@ const UNKNOWN_SIZE: u64 = 1 << 62;
 /// The pieces of the file fetched so far, and the offset of the next piece needed.
 #[derive(Default)]
 struct Pieces {
-    fetched: HashMap<u64, Vec<u8>>,
+    fetched: BTreeMap<u64, Vec<u8>>,
+    /// The size of the file, once a read has reached its end.
+    end: Option<u64>,
     missing: Cell<Option<u64>>,
 }
 
@@ -152,35 +154,62 @@ impl<'a> File<'a> {
         &self,
         ask: impl Fn(&mut Database<'_>) -> Result<T, BoltError>,
     ) -> Option<T> {
-        let first = self.read(&ask).await?;
-        (first == self.read(&ask).await?).then_some(first)
+        let mut pieces = Pieces::default();
+        let first = self.read_with(&mut pieces, &ask).await?;
+        // One command fetches the same pieces again, the meta pages first.
+        let ranges =
+            Vec::from_iter(pieces.fetched.iter().map(|(start, it)| (*start, it.len() as u64)));
+        let again = self.fetch(&ranges).await?;
+        let mut rest = again.as_slice();
+        for piece in pieces.fetched.values_mut() {
+            *piece = rest.split_off(..piece.len())?.to_vec();
+        }
+        (rest.is_empty() && first == self.read_with(&mut pieces, &ask).await?).then_some(first)
     }
 
-    /// Runs a query on the database, and fetches the pieces that it needs one by one.
+    /// Runs a query on the database.
     async fn read<T>(&self, ask: impl Fn(&mut Database<'_>) -> Result<T, BoltError>) -> Option<T> {
-        let mut pieces = Pieces::default();
-        let (mut start, mut length, mut bytes) = (0, BEGINNING, self.bytes);
+        self.read_with(&mut Pieces::default(), ask).await
+    }
+
+    /// The same with the `pieces` that are known. Fetches those that the query lacks one by one.
+    async fn read_with<T>(
+        &self,
+        pieces: &mut Pieces,
+        ask: impl Fn(&mut Database<'_>) -> Result<T, BoltError>,
+    ) -> Option<T> {
+        let mut missing = pieces.fetched.is_empty().then_some((0, BEGINNING));
         for _ in 0..MOST_PIECES {
-            let piece = self.fetch(start, length).await?;
-            if (piece.len() as u64) < length {
-                bytes = bytes.min(start + piece.len() as u64);
+            if let Some((start, length)) = missing {
+                let piece = self.fetch(&[(start, length)]).await?;
+                pieces.end = pieces
+                    .end
+                    .or(((piece.len() as u64) < length).then_some(start + piece.len() as u64));
+                pieces.fetched.insert(start, piece);
             }
-            pieces.fetched.insert(start, piece);
-            let answer = Database::open(&pieces, bytes).and_then(|mut database| ask(&mut database));
-            if let Ok(answer) = answer {
+            let bytes = pieces.end.map_or(self.bytes, |it| it.min(self.bytes));
+            if let Ok(answer) =
+                Database::open(&*pieces, bytes).and_then(|mut database| ask(&mut database))
+            {
                 return Some(answer);
             }
-            (start, length) = (pieces.missing.take()?, PIECE);
+            missing = Some((pieces.missing.take()?, PIECE));
         }
         None
     }
 
-    /// Fetches up to `bytes` bytes of the file from `start`, which must be page-aligned.
-    async fn fetch(&self, start: u64, bytes: u64) -> Option<Vec<u8>> {
-        let (file, skip, count) = (quote(self.path), start / STEP, bytes.div_ceil(STEP));
-        let script = format!("dd if={file} bs={STEP} skip={skip} count={count} 2>/dev/null");
-        let command = Command::new(script).run_as(self.run_as.clone());
-        let output = self.connection.run(command).await.ok()?;
+    /// Fetches parts of the file, one after the other. Each has its start, which must be page-aligned, and its length.
+    async fn fetch(&self, ranges: &[(u64, u64)]) -> Option<Vec<u8>> {
+        let read = |(start, bytes): &(u64, u64)| {
+            let (file, skip, count) = (quote(self.path), start / STEP, bytes.div_ceil(STEP));
+            format!("dd if={file} bs={STEP} skip={skip} count={count} 2>/dev/null")
+        };
+        // The shell becomes the last one, which saves a process.
+        let (last, others) = ranges.split_last()?;
+        let script =
+            others.iter().map(|it| read(it) + " && ").collect::<String>() + "exec " + &read(last);
+        let output =
+            self.connection.run(Command::new(script).run_as(self.run_as.clone())).await.ok()?;
         (output.success() && !output.stdout.is_empty()).then_some(output.stdout)
     }
 }

@@ -234,7 +234,7 @@ mod tests {
         rrecover_testing::write_script(directory.path().join("modprobe"), modprobe);
         let need = Need::LikeNode { peer: "node1".to_owned(), docker: false };
         let script = format!(
-            "PATH={}:$PATH deployment= pod= unit= env_file= configured_by= wal_dir= data_parent= joins=\n{CHECKS}{}",
+            "PATH={}:$PATH deployment= pod= unit= env_file= etcd_settings= configured_by= wal_dir= data_parent= joins=\n{CHECKS}{}",
             directory.path().display(),
             need.check("module\trr_present\nmodule\trr_absent\n")
         );

@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use clap::ValueEnum as _;
 use rrecover_lab::{EtcdVersion, etcd_programs};
 use rrecover_playbook::modules::{Context, NoTemplates, Peers};
-use rrecover_ssh::{BoxStream, Connection, LocalConnection, Output, RunAs, TransportError};
+use rrecover_ssh::{BoxStream, Connection, LocalConnection, Output, RunAs, Sink, TransportError};
 use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -55,10 +55,20 @@ impl Connection for Elsewhere {
     }
 
     async fn run(&self, mut command: rrecover_ssh::Command) -> Result<Output, TransportError> {
+        // The collector finds its answers by their paths, which have to be those that it has asked for.
+        let is_batch = command.script.contains("with_paths");
+        let back = Vec::from_iter(self.moved.iter().filter(|it| !command.script.contains(&it.1)));
         for (from, to) in &self.moved {
             command.script = command.script.replace(from, to);
         }
-        self.inner.run(command).await
+        let (Sink::Pieces(sender), true) = (command.stdout.clone(), is_batch) else {
+            return self.inner.run(command).await;
+        };
+        let output = self.inner.run(command.stdout(Sink::Capture)).await?;
+        let text =
+            back.iter().fold(output.stdout_text(), |text, (from, to)| text.replace(to, from));
+        sender.send(text.into()).await.unwrap();
+        Ok(output)
     }
 
     async fn open_tcp(&self, address: &str, port: u16) -> Result<BoxStream, TransportError> {

@@ -57,7 +57,7 @@ impl VirtualHost {
                 text += &self.of_paths(section, function, self.passing(&request[at - 1], words));
             }
         }
-        format!("== begin\n|1000 0\n== user\n|0\n{text}== end\n")
+        format!("== user\n|0\n{text}== end\n")
     }
 
     fn shown(&self, name: &str) -> String {

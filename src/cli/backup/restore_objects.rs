@@ -116,7 +116,7 @@ pub(super) async fn run(args: RestoreArgs, screen: &Screen) -> Result<String, Fa
                 run.exclusively(
                     &plane.pool,
                     &lines,
-                    plan.write(plane.living(), restore.wait, screen),
+                    Box::pin(plan.write(plane.living(), restore.wait, screen)),
                 )
                 .await
             }

@@ -14,7 +14,6 @@ use rrecover_probe::etcd_json::{self, JsonError, MemberList};
 use rrecover_probe::member::{self, State};
 use rrecover_probe::{self as probe, ProbeLimits};
 use rrecover_ssh::Output;
-use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::layout::Layout;
 use rrecover_state::paths::{Deployment, EtcdPaths, env_file};
 use rrecover_state::status::Member;
@@ -126,21 +125,19 @@ pub async fn with_layout<T>(
 }
 
 /// Whether the etcd with this layout runs on the task's host.
-pub async fn state(context: &Context, layout: &Layout) -> Result<State, ModuleError> {
-    read(context, "state", |host| member::state(host, &layout.installation)).await
+pub async fn state(context: &Context, args: &Args, layout: &Layout) -> Result<State, ModuleError> {
+    read(context, args, "state", |host| member::state(host, &layout.installation)).await
 }
 
 /// Returns the value of `reader` on the task's host. A later call with the same `topic` takes one round trip if nothing
 /// has changed.
 pub async fn read<T>(
     context: &Context,
+    args: &Args,
     topic: &'static str,
     reader: impl Fn(&Answers) -> Asked<T>,
 ) -> Result<T, ModuleError> {
-    let (limits, bin_dir) = (
-        ProbeLimits::patient(),
-        path_or(context, &Args::default(), "bin_dir", "bin_dir", defaults::BIN_DIR)?,
-    );
+    let (limits, bin_dir) = (ProbeLimits::patient(), paths(context, args)?.bin_dir);
     let mut collector =
         Collector::new(&*context.connection, context.run_as.clone(), &limits, &bin_dir);
     Ok(Box::pin(collector.read(|host| host.as_last_time(topic, || reader(host)))).await?)

@@ -82,6 +82,7 @@ with_identity() {
 	END
 }
 
+print_user() { while IFS='	' read -r name _ effective _; do [ "$name" != Uid: ] || echo "|$effective"; done </proc/self/status; }
 print_paths() { printf '|%s\n' 0 "$@"; }
 print_statuses() { run exec stat -L -c '%f|%s|%Y|%y|%Z|%W|%d:%i|%u|%U|%G	%n' -- "$@"; }
 print_digests() { run exec find -H "$@" -prune -size -256 -exec sha256sum {} +; }

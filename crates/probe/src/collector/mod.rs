@@ -24,6 +24,7 @@ pub use unit::Properties;
 
 use crate::ProbeLimits;
 use crate::host::LookError;
+use crate::node::processes::Clock;
 use indexmap::IndexSet;
 use request::Kind;
 use rrecover_shell::{PREAMBLE, variables};
@@ -35,9 +36,6 @@ const MOST_ROUND_TRIPS: usize = 20;
 
 /// The exit statuses of `timeout` for a command that it has ended. The second is BusyBox's.
 const TIMED_OUT: [i32; 2] = [124, 143];
-
-/// Prints the host's time as the first output of a batch, and then the user.
-const IDENTIFY: &str = "date '+== begin%n|%s %N'; section user; printf '|'; id -u\n";
 
 /// Asks one host, and keeps its answers.
 pub struct Collector<'a> {
@@ -91,6 +89,10 @@ impl<'a> Collector<'a> {
     /// The host did not answer, or not in time. In that case another reader may still get its answers.
     pub async fn read<T>(&mut self, reader: impl Fn(&Answers) -> Asked<T>) -> Result<T, LookError> {
         self.answers.forget_pending();
+        if self.identifies {
+            // As the first request, the host's time is taken at the first output.
+            let _ = Clock::read(&self.answers);
+        }
         for _ in 0..MOST_ROUND_TRIPS {
             if let (Ok(value), false) = (reader(&self.answers), self.identifies) {
                 return Ok(value);
@@ -115,22 +117,21 @@ impl<'a> Collector<'a> {
         if self.late.iter().any(|it| batch.0.contains_key(it)) {
             return unanswered(&self.late);
         }
-        let begin = if self.identifies { IDENTIFY } else { "section begin\n" };
+        let begin = if self.identifies { "section user\nprint_user\n" } else { "section begin\n" };
         let text = [&self.start, begin, &batch.script()].concat();
         let answer = script::run(self.connection, self.run_as.clone(), text, self.limits).await?;
         let sections = Sections::parse(&answer.text)?;
-        if std::mem::take(&mut self.identifies) {
-            let user = sections.lines("user").first().copied().unwrap_or("unknown");
-            match (user, answer.cut_off.as_deref()) {
-                (_, Some(hung @ ("begin" | "user"))) => {
-                    return Err(LookError::Unanswered(vec![hung.to_owned()]));
-                }
-                ("0", _) => {}
-                _ => return Err(LookError::NotRoot(user.to_owned())),
-            }
-            self.clock_offset_ms = clock_ms(sections.lines("begin")).map(|it| it - answer.first_ms);
+        let identifies = self.identifies && answer.cut_off.as_deref() != Some("user");
+        let user = sections.lines("user").first().copied().unwrap_or("unknown");
+        if identifies && user != "0" {
+            return Err(LookError::NotRoot(user.to_owned()));
         }
         let late = self.answers.accept(&batch, &sections, answer.cut_off.as_deref())?;
+        if identifies {
+            let theirs = Clock::read(&self.answers).ok().and_then(|it| it.now_ms);
+            (self.identifies, self.clock_offset_ms) =
+                (false, theirs.map(|it| it - answer.first_ms));
+        }
         // Another reader may not need the path that a request has hung at.
         self.late.extend(late.iter().filter(|it| !it.has_path()).cloned());
         match answer.cut_off {
@@ -139,11 +140,4 @@ impl<'a> Collector<'a> {
             None => Ok(()),
         }
     }
-}
-
-/// Parses `SECONDS NANOSECONDS` into milliseconds. BusyBox prints no nanoseconds, so the result may be 1 s off.
-fn clock_ms(lines: &[&str]) -> Option<i64> {
-    let (seconds, fraction) = lines.first()?.split_once(' ')?;
-    let milliseconds = fraction.get(..3).and_then(|text| text.parse::<i64>().ok()).unwrap_or(0);
-    seconds.parse::<i64>().ok()?.checked_mul(1000)?.checked_add(milliseconds)
 }

@@ -2,6 +2,7 @@
 
 use super::{Answers, Asked, Collector, Log, Run, all};
 use crate::{LookError, ProbeLimits};
+use rrecover_ssh::fake::FakeConnection;
 use rrecover_ssh::{Connection, LocalConnection};
 use std::cell::Cell;
 use std::time::Duration;
@@ -298,38 +299,29 @@ async fn a_secret_reaches_a_command_and_its_digest_the_reader() {
     );
 }
 
+/// Returns the clock offset of a stand-in that prints this user ID and time.
+async fn identified(user: &str, time: &str) -> Result<Option<i64>, LookError> {
+    let said = FakeConnection::says(format!("== user\n|{user}\n== date#0\n|0\n|{time}\n== end\n"));
+    let (host, limits) =
+        (FakeConnection::new("node").on("with_paths", said), ProbeLimits::patient());
+    let mut collector = Collector::new(&host, None, &limits, "").identifying();
+    collector.read(|_| Ok(())).await.map(|()| collector.clock_offset_ms)
+}
+
 #[tokio::test]
 async fn a_host_on_which_commands_do_not_run_as_root_is_not_read() {
-    let place = Directory::with(&[]);
-    let (host, limits) = (LocalConnection::new(place.root()), ProbeLimits::patient());
-    place.tool("id", "echo 1000");
-    let error =
-        Collector::new(&host, None, &limits, place.root()).identifying().read(|_| Ok(())).await;
-    assert_eq!(error, Err(LookError::NotRoot("1000".to_owned())));
+    assert_eq!(identified("1000", "").await, Err(LookError::NotRoot("1000".to_owned())));
 }
 
 #[tokio::test]
 async fn the_hosts_clock_is_compared_with_ours() {
-    let place = Directory::with(&[]);
-    let (host, limits) = (LocalConnection::new(place.root()), ProbeLimits::patient());
-    place.tool("id", "echo 0");
+    let now = || jiff::Timestamp::now().as_millisecond();
     // BusyBox does not know `%N`.
-    for (time, is_known) in [("1000 500000000", true), ("1000 %N", true), ("", false)] {
-        place.tool("date", &format!("echo '== begin'; echo '|{time}'"));
-        let (before, mut collector) = (
-            jiff::Timestamp::now(),
-            Collector::new(&host, None, &limits, place.root()).identifying(),
-        );
-        collector.read(|_| Ok(())).await.unwrap();
-        let ours = collector
-            .clock_offset_ms
-            .map(|it| if time.ends_with('N') { 1_000_000 } else { 1_000_500 } - it);
-        assert_eq!(
-            ours.map(|it| (before.as_millisecond()..=jiff::Timestamp::now().as_millisecond())
-                .contains(&it)),
-            is_known.then_some(true)
-        );
+    for (time, theirs) in [("1000:+0000:500000000", 1_000_500), ("1000:+0000:%N", 1_000_000)] {
+        let (before, offset) = (now(), identified("0", time).await.unwrap().unwrap());
+        assert!((before..=now()).contains(&(theirs - offset)), "{time}");
     }
+    assert_eq!(identified("0", "").await, Ok(None));
 }
 
 #[test]

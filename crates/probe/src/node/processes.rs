@@ -25,6 +25,8 @@ const WATCHED: [&str; 10] = [
 pub(crate) struct Clock {
     /// The seconds since 1970.
     pub(crate) now: i64,
+    /// The same in milliseconds. BusyBox prints no fraction, so this may be 1 s off.
+    pub(crate) now_ms: Option<i64>,
     /// The seconds by which the host's time zone is ahead of UTC.
     pub(super) utc_offset: i64,
     /// The seconds since the kernel has booted.
@@ -35,12 +37,15 @@ impl Clock {
     /// Reads the clock once for each collector.
     pub(crate) fn read(host: &Answers) -> Asked<Self> {
         let (date, uptime) =
-            (host.run(Run::new("date +%s:%z").untimed()), host.first_line("/proc/uptime"));
+            (host.run(Run::new("date +%s:%z:%N").untimed()), host.first_line("/proc/uptime"));
         let date = date?.lines.concat();
-        let (now, zone) = date.split_once(':').unwrap_or_default();
-        let zone: i64 = zone.parse().unwrap_or(0);
+        let mut fields = date.split(':');
+        let [now, zone] = [fields.next(), fields.next()].map(|it| it?.parse::<i64>().ok());
+        let fraction = fields.next().and_then(|it| it.get(..3)?.parse().ok()).unwrap_or(0);
+        let zone = zone.unwrap_or(0);
         Ok(Self {
-            now: now.parse().unwrap_or(0),
+            now: now.unwrap_or(0),
+            now_ms: now.and_then(|it| it.checked_mul(1000)?.checked_add(fraction)),
             utc_offset: zone / 100 * 3600 + zone % 100 * 60,
             uptime: uptime?.and_then(|it| it.split('.').next()?.parse().ok()),
         })

@@ -83,6 +83,8 @@ pub(super) struct Case {
     pub(super) playbook: String,
     pub(super) selection: Selection,
     options: RunOptions,
+    /// What counts as a second of a wait.
+    pub(super) second: Duration,
     pub(super) journals: tempfile::TempDir,
 }
 
@@ -96,6 +98,7 @@ pub(super) fn recover(cluster: Cluster) -> Case {
         selection: Selection { playbooks: vec!["recover.yml".into()], ..Selection::default() },
         options: RunOptions::default(),
         journals: tempfile::tempdir().unwrap(),
+        second: Duration::from_millis(20),
     }
 }
 
@@ -138,7 +141,7 @@ impl Case {
         };
         let inventory = Inventory::load(&sources).unwrap();
         let session = Session::new(inventory, sources.inventory, crate::SessionOptions::default());
-        Session { cluster: String::new(), second: Duration::from_millis(20), ..session }
+        Session { cluster: String::new(), second: self.second, ..session }
     }
 
     pub(super) fn load(self) -> Result<(Run, Self, Arc<Watcher>), Failure> {

@@ -256,6 +256,7 @@ fn run(state: &State, line: &str) -> Option<String> {
         member(state, number, kind, &url(number, 2379)).map(|it| it.to_string())
     };
     match line {
+        _ if line.contains(" date ") => Some("1000:+0000:0".to_owned()),
         _ if line.contains(" df ") => Some("/dev/sda1 99999999 1 99999998 1% /".to_owned()),
         _ if line.contains(" ls ") || line.contains(" dd ") => Some(String::new()),
         _ if line.ends_with("version") => Some(

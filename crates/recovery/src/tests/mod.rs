@@ -288,7 +288,9 @@ async fn success_is_what_is_seen_and_not_what_a_step_says() {
 async fn what_takes_a_while_to_settle_is_waited_for() {
     // Says that it is done, but is not before some more looks.
     let cluster = Cluster::new().off(3).before_look(6, |state| state.members.retain(|it| *it != 3));
-    let case = recover(cluster).broken(&[3]).says(&[YES]);
+    let mut case = recover(cluster).broken(&[3]).says(&[YES]);
+    // Those looks must fit into the wait, also on a busy machine.
+    case.second = std::time::Duration::from_millis(500);
     case.cluster.state().idle.push("remove");
     let ran = case.run().await;
     assert_eq!(ran.code(), 0, "{:?}", ran.result);

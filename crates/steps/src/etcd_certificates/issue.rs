@@ -220,7 +220,7 @@ impl Issue<'_> {
             Some(exchange) => exchange.signed(&self.file_name(found), &request).await?,
             None => self.sign(found, &request, &extensions).await?,
         } + &model.chain;
-        if for_peers && etcdctl::state(context, layout).await?.unit == Unit::Active {
+        if for_peers && etcdctl::state(context, self.args, layout).await?.unit == Unit::Active {
             etcdctl::script_of(layout, context, self.args)?
                 .then(self.script(found).text())
                 .set("signer", self.signer.name())

@@ -1,7 +1,6 @@
 //! Tracks the progress of a joining member on its host, and explains why it has stalled.
 
 use crate::{Args, Context, ModuleError};
-use rrecover_base::quote;
 use rrecover_clients::etcdctl::{self, pause};
 use rrecover_formats::log;
 use rrecover_probe::collector::Answers;
@@ -95,7 +94,7 @@ impl Newcomer {
         };
         let (begun, mut has_data) = (Instant::now(), false);
         while let Ok((Unit::Activating, has_applied)) =
-            etcdctl::read(&self.host, "starting", read).await
+            etcdctl::read(&self.host, &self.args, "starting", read).await
         {
             if has_data || Instant::now() >= end {
                 return false;
@@ -112,13 +111,16 @@ impl Newcomer {
         if std::mem::replace(&mut self.woken, true) {
             return;
         }
-        let (etcd, state) = (&self.layout.installation, etcdctl::state(&self.host, &self.layout));
+        let (etcd, state) =
+            (&self.layout.installation, etcdctl::state(&self.host, &self.args, &self.layout));
         if etcd.is(Deployment::Host)
             && !etcd.is_pod
             && state.await.is_ok_and(|it| it.unit == Unit::Activating)
         {
+            let restart = etcdctl::script_of(&self.layout, &self.host, &self.args)
+                .then(r#"systemctl --no-block restart "$unit""#);
             // If the restart fails, etcd still retries by itself.
-            drop(self.host.sh(format!("systemctl --no-block restart {}", quote(&etcd.unit))).await);
+            drop(restart.output(&self.host).await);
         }
     }
 

@@ -118,7 +118,7 @@ async fn start_or_stop(
         _ => return change_unit(context, args, unit).await,
     };
     // Check both enabled and running: the kubelet may back off for minutes before it starts a pod.
-    let state = etcdctl::state(context, layout).await?;
+    let state = etcdctl::state(context, args, layout).await?;
     let (on, runs) = (state.is_enabled, state.unit == Unit::Active);
     let started = is_started(args);
     let pods = restart_pods(args)?.filter(|_| started);

@@ -64,7 +64,7 @@ async fn find(context: &Context, args: &Args, layout: &Layout) -> Result<Vec<Sou
         let has_data = host.passes("-s", &format!("{data_dir}/member/snap/db"));
         Ok((unsafe_candidates(host, layout)?, has_data?))
     };
-    let (sources, has_data) = etcdctl::read(context, "unsafe settings", reader).await?;
+    let (sources, has_data) = etcdctl::read(context, args, "unsafe settings", reader).await?;
     let joins = etcd.is(Deployment::Host) && !has_data && decided(context, JOINS)? == true;
     let safe = |source: Source| {
         let forced = without_force(&source.text);
