@@ -116,9 +116,9 @@ impl Newcomer {
         if etcd.is(Deployment::Host)
             && !etcd.is_pod
             && state.await.is_ok_and(|it| it.unit == Unit::Activating)
+            && let Ok(script) = etcdctl::script_of(&self.layout, &self.host, &self.args)
         {
-            let restart = etcdctl::script_of(&self.layout, &self.host, &self.args)
-                .then(r#"systemctl --no-block restart "$unit""#);
+            let restart = script.then(r#"systemctl --no-block restart "$unit""#);
             // If the restart fails, etcd still retries by itself.
             drop(restart.output(&self.host).await);
         }
