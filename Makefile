@@ -64,7 +64,7 @@ bench: setup
 # Stages the fault sweep again, runs the tests that docs/evidence/reliability.md names, and writes their results there.
 # Then runs every variation that `make test-all` rotates, which needs RRECOVER_KUBESPRAY. `ONLY=WORD` runs only some of the named tests.
 reliability: setup
-	cargo build --locked
+	cargo build --locked --features test-hosts
 	[ -n "$(ONLY)" ] || for shape in etcd-1 kubeadm-1 kubeadm-3 edges-1 k3s-1 sqlite-1; do \
 		python3 tools/sweep $${CARGO_TARGET_DIR:-target}/debug/rrecover $$shape '' --labs 2 || exit; done
 	./tools/reliability.py $(ONLY)

@@ -7,13 +7,13 @@ Each argument is one lab. Its healthy cluster must raise no alarm, need no chang
 loses the API server's manifest, which must be named and restored with the same flags.
 """
 
-import gzip
 import json
 import os
 import subprocess
 import sys
 import tempfile
 import time
+from compression import zstd
 from pathlib import Path
 
 RECORDINGS = Path(__file__).resolve().parent.parent / "tests/fixtures/sites"
@@ -26,6 +26,7 @@ def try_sites(binary: str, sites: str, directory: Path) -> None:
     """Runs the checks in a new lab. Raises `RuntimeError` with the output of the first that fails."""
     inventory = directory / "lab/inventory-direct"
     own = {"RRECOVER_INVENTORY": inventory, "XDG_STATE_HOME": directory, "XDG_CONFIG_HOME": directory}
+    own["RRECOVER_LAB_RECORDINGS"] = directory
     environment = os.environ | {name: str(value) for name, value in own.items()}
 
     def run(line: str, *more: str, says: str = "") -> str:
@@ -43,9 +44,10 @@ def try_sites(binary: str, sites: str, directory: Path) -> None:
     end = time.monotonic() + SETTLING
     while (seen := json.loads(run(f"{diagnose} -o json")))["severity"] != "ok" and time.monotonic() < end:
         time.sleep(1)
-    recording = {"sites": sites.split(","), "inventory": (inventory / "inventory.ini").read_text(), **seen}
-    text = json.dumps({key: recording[key] for key in ("sites", "inventory", "status")})
-    (RECORDINGS / f"{recording['sites'][0]}.json.gz").write_bytes(gzip.compress(text.encode(), mtime=0))
+    answers = {host: json.loads((directory / f"{host}.json").read_text()) for host in seen["status"]["hosts"]}
+    recording = {"sites": sites.split(","), "inventory": (inventory / "inventory.ini").read_text()}
+    text = json.dumps(recording | {"status": seen["status"], "answers": answers})
+    (RECORDINGS / f"{recording['sites'][0]}.json.zst").write_bytes(zstd.compress(text.encode(), level=17))
     run("play recover-control-plane --check", says="no changes needed")
     run(f"backup init {directory}/store --identity {directory}/key")
     run("backup create")

@@ -1,12 +1,12 @@
 """Breaks labs with faults that are taken from the host, and records what the probe and a client see.
 
 Each fault is staged on a stopped host, which is then started as after a reboot. `cargo test --bins sweep` judges the
-recordings in tests/fixtures/faults. With `--repair`, the advice is followed, and the outcome goes to a table there.
+recordings in tests/fixtures/faults, which need a binary with the feature `test-hosts`.
+With `--repair`, the advice is followed, and the outcome goes to a table there.
 A lab with a past or an unread edit is repaired with `--yes` alone, and compared with its earlier state.
 """
 
 import argparse
-import gzip
 import json
 import re
 import shlex
@@ -14,6 +14,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Iterator
+from compression import zstd
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -60,7 +61,9 @@ def diagnosed(lab: Lab, fault: Fault) -> str:
         message = f"{fault.name}: a file has changed while `diagnose` ran"
         raise RuntimeError(message)
     said = {"fault": fault.name, "culprit": fault.culprit}
-    return json.dumps(said | after._asdict() | {"addresses": lab.addresses, "status": event["status"]})
+    answers = {host: json.loads((lab.directory / f"{host}.json").read_text()) for host in event["status"]["hosts"]}
+    seen = {"addresses": lab.addresses, "status": event["status"], "answers": answers}
+    return json.dumps(said | after._asdict() | seen)
 
 
 def advised(lab: Lab, options: list[str]) -> tuple[str, list[str]]:
@@ -108,11 +111,11 @@ class Sweep:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options, self.lock, self.starting = options, threading.Lock(), threading.Lock()
-        self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.gz"))
+        self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.zst"))
         self.results = self.read()
         # A fault that a single host survives needs no repair on one of several.
-        single = RECORDINGS / ("etcd-1.jsonl.gz" if options.shape == "etcd-1" else "kubeadm-1.jsonl.gz")
-        alone = gzip.decompress(single.read_bytes()) if options.repair else b""
+        single = RECORDINGS / ("etcd-1.jsonl.zst" if options.shape == "etcd-1" else "kubeadm-1.jsonl.zst")
+        alone = zstd.decompress(single.read_bytes()) if options.repair else b""
         self.intact = {it["fault"]: it["intact"] for it in map(json.loads, alone.splitlines())}
         self.queue: Iterator[Fault] | None = None
         self.end = time.monotonic() + options.minutes * 60
@@ -123,15 +126,21 @@ class Sweep:
             return {}
         if self.options.repair:
             return {line.split("\t")[0]: line for line in self.file.read_text().splitlines()}
-        lines = gzip.decompress(self.file.read_bytes()).decode().splitlines()
+        lines = zstd.decompress(self.file.read_bytes()).decode().splitlines()
         return {json.loads(line)["fault"]: line for line in lines}
 
     def store(self, fault: Fault, result: str) -> None:
         """Writes a result at once, so that an interrupted sweep loses none."""
         with self.lock:
             self.results[fault.name] = result
-            text = "".join(f"{line}\n" for line in sorted(self.results.values())).encode()
-            self.file.write_bytes(text if self.options.repair else gzip.compress(text, mtime=0))
+            self.write(level=1)
+
+    def write(self, level: int) -> None:
+        """Writes all results. Recordings differ little, so they are compressed in a window that holds all of them."""
+        text = "".join(f"{line}\n" for line in sorted(self.results.values())).encode()
+        of = zstd.CompressionParameter
+        options: dict[int, int] = {of.compression_level: level, of.enable_long_distance_matching: 1, of.window_log: 27}
+        self.file.write_bytes(text if self.options.repair else zstd.compress(text, options=options))
 
     def is_wanted(self, fault: Fault) -> bool:
         """Whether the options select a fault."""
@@ -182,6 +191,7 @@ def main() -> None:
     sweep = Sweep(options)
     with tempfile.TemporaryDirectory() as directory, ThreadPoolExecutor(options.labs) as pool:
         list(pool.map(sweep.work, [Path(directory) / f"{options.shape}-{lab}" for lab in range(options.labs)]))
+    sweep.write(level=17)
 
 
 if __name__ == "__main__":

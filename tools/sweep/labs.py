@@ -86,6 +86,7 @@ class Lab:
         """Runs rrecover with this lab's inventory and state."""
         own = {"RRECOVER_INVENTORY": str(self.inventory), "XDG_STATE_HOME": str(self.directory / "state")}
         own["XDG_CONFIG_HOME"] = str(self.directory / "config")
+        own["RRECOVER_LAB_RECORDINGS"] = str(self.directory)
         command, environment = [self.binary, *arguments], os.environ | own
         return subprocess.run(command, check=check, text=True, capture_output=True, timeout=DEADLINE, env=environment)
 

@@ -187,6 +187,7 @@ pub fn can_start(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> bool {
         Unit::Active | Unit::Activating => {
             node.view.is_none()
                 && !node.is_refused()
+                && !node.runs_unconfigured()
                 && etcd.running_for.is_some_and(|age| age < START_SECONDS)
         }
         Unit::Absent => false,

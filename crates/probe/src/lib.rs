@@ -40,6 +40,7 @@ mod past;
 mod peer;
 mod peer_port;
 mod peer_trust;
+mod recording;
 pub mod relay;
 mod sample;
 pub mod scrubber;
@@ -70,6 +71,7 @@ pub use listening::listening;
 pub use manifest::manifest;
 pub use member::log::blames_data;
 pub use past::{data_directories, stored_objects};
+pub use recording::Recording;
 pub use server::{ServerLayout, server_layout, server_with_tokens};
 pub use stored::progress_of;
 pub use tunnel::with_causes;
@@ -87,13 +89,14 @@ use rrecover_state::status::{
     ClusterStatus, DataContent, EtcdConfig, EtcdHost, HostStatus, Member, MemberView, Reach, Unit,
 };
 use rrecover_state::url::same_url;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 /// A host to probe.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbeHost {
     /// The host's name in the inventory.
     pub name: String,
@@ -113,7 +116,7 @@ pub struct ProbeHost {
 
 /// The time and size limits of a probe. A probe connects, runs the script, queries the members in the inventory, and
 /// then queries the other members. Each query may be retried once with etcdctl. In the worst case, all timeouts add up.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProbeLimits {
     /// The fallback timeout for connecting and logging in. It must exceed the connection pool's own timeout, so that
     /// the pool times out first and records which hosts did not answer.

@@ -1,8 +1,9 @@
 //! Reads the local state of one host. The readers of etcd and of Kubernetes share their batches.
 
-use crate::collector::{Answers, Collector, Pending};
+use crate::collector::{Answers, Collector, Pending, Transcript};
 use crate::host::{Look, LookError};
 use crate::kube::Kubernetes;
+use crate::recording::{self, Recording};
 use crate::{ProbeHost, ProbeLimits};
 use rrecover_ssh::{Connection, RunAs};
 use rrecover_state::kube::status::KubeHost;
@@ -24,6 +25,7 @@ pub(crate) async fn read(
 ) -> Result<Both, LookError> {
     let mut collector =
         Collector::new(connection, run_as, limits, &target.paths.bin_dir).identifying();
+    collector.transcript = recording::directory().map(|_| Transcript::default());
     let of_etcd = |host: &Answers| {
         if target.etcd { Look::read(host, &target.paths) } else { Ok(Look::default()) }
     };
@@ -64,5 +66,8 @@ pub(crate) async fn read(
         }
         (kube, node) => kube.map(|_| node.ok_or(failure)),
     };
+    if let Some(transcript) = collector.transcript {
+        Recording { target: target.clone(), limits: *limits, transcript }.save();
+    }
     Ok((look.with_clock(collector.clock_offset_ms), node))
 }

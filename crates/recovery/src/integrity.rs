@@ -69,7 +69,7 @@ impl Session {
 }
 
 /// Returns the path of the host's SQLite database, if its server runs, has logged that one is damaged, was stopped for a
-/// salvage, or hangs in its start. k3s logs that error for five minutes, and then nothing.
+/// salvage, exits, or hangs in its start. k3s logs that error for five minutes, and then nothing.
 fn sqlite_to_check(host: &HostStatus) -> Option<String> {
     let (server, now) = (host.server()?, host.kube()?.facts.system.now);
     let is_pending = host.etcd.as_ref().is_some_and(|it| it.marks.salvage_marks.is_pending);
@@ -79,7 +79,7 @@ fn sqlite_to_check(host: &HostStatus) -> Option<String> {
         Unit::Activating => is_pending || hangs,
         _ => is_pending,
     };
-    (is_suspect || server.suspicion().is_some()).then_some(())?;
+    (is_suspect || server.has_exited() || server.suspicion().is_some()).then_some(())?;
     let Datastore::Sqlite { path, .. } = &server.datastore else { return None };
     Some(path.clone())
 }

@@ -5,6 +5,8 @@ mod metrics;
 #[cfg(test)]
 mod repair_tests;
 #[cfg(test)]
+mod replay_tests;
+#[cfg(test)]
 mod sites_tests;
 #[cfg(test)]
 mod sweep_tests;

@@ -1,5 +1,6 @@
 //! Judges the probes that `tools/sites.py` recorded on healthy clusters, each configured as some of the lab's sites.
 
+use super::replay_tests::{Replayed, text_of};
 use super::sweep_tests::wanted_by;
 use rrecover_decisions::decision::Action;
 use rrecover_decisions::{assess, decide};
@@ -13,19 +14,15 @@ use rrecover_state::wanted::WantedCluster;
 struct Recording {
     sites: Vec<String>,
     inventory: String,
-    status: ClusterStatus,
 }
 
 /// Returns the inventory and the probe of the cluster that has this site.
 fn recorded(site: &str) -> (WantedCluster, ClusterStatus) {
-    let files = std::fs::read_dir("tests/fixtures/sites")
-        .unwrap()
-        .map(|it| std::fs::File::open(it.unwrap().path()).unwrap());
-    let texts =
-        files.map(|file| std::io::read_to_string(flate2::read::GzDecoder::new(file)).unwrap());
-    let mut all = texts.map(|text| serde_json::from_str::<Recording>(&text).unwrap());
-    let found = all.find(|it| it.sites.iter().any(|name| name == site)).expect(site);
-    (wanted_by(&found.inventory), found.status)
+    let files = std::fs::read_dir("tests/fixtures/sites").unwrap();
+    let texts = files.map(|it| text_of(it.unwrap().path()));
+    let mut all = texts.map(|text| (serde_json::from_str::<Recording>(&text).unwrap(), text));
+    let (found, text) = all.find(|it| it.0.sites.iter().any(|name| name == site)).expect(site);
+    (wanted_by(&found.inventory), serde_json::from_str::<Replayed>(&text).unwrap().0)
 }
 
 #[test]

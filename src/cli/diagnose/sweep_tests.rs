@@ -2,6 +2,7 @@
 #![expect(clippy::print_stdout, reason = "`make reliability` records the results")]
 
 use super::repair_tests::Scene;
+use super::replay_tests::{Replayed, text_of};
 use indexmap::IndexMap;
 use rrecover_decisions::decision::Action;
 use rrecover_decisions::{assess, decide};
@@ -14,7 +15,6 @@ use rrecover_state::status::{ClusterStatus, StoredMoment};
 use rrecover_state::wanted::{Consent, WantedCluster};
 use serde::Deserialize;
 use std::fmt::Write as _;
-use std::io::Read as _;
 use std::sync::LazyLock;
 
 const SHAPES: [&str; 6] = ["etcd-1", "kubeadm-1", "kubeadm-3", "edges-1", "k3s-1", "sqlite-1"];
@@ -29,6 +29,7 @@ struct Recording {
     /// Whether the host with the fault did its part.
     intact: bool,
     addresses: IndexMap<String, String>,
+    #[serde(skip)]
     status: ClusterStatus,
 }
 
@@ -73,7 +74,8 @@ pub(super) fn wanted_by(text: &str) -> WantedCluster {
 }
 
 fn judged(shape: &'static str, line: &str) -> Judged {
-    let recording: Recording = serde_json::from_str(line).unwrap();
+    let Replayed(status) = serde_json::from_str(line).unwrap();
+    let recording = Recording { status, ..serde_json::from_str(line).unwrap() };
     let (wanted, status) = (inventory(shape, &recording.addresses), &recording.status);
     let (etcd, kubernetes) = (assess(&wanted, status), judge(&wanted, status));
     let conclusion = conclude(&wanted, status, &etcd);
@@ -93,9 +95,7 @@ fn judged(shape: &'static str, line: &str) -> Judged {
 static ALL: LazyLock<Vec<Judged>> = LazyLock::new(|| {
     let mut all = Vec::new();
     for shape in SHAPES {
-        let file = std::fs::File::open(format!("tests/fixtures/faults/{shape}.jsonl.gz")).unwrap();
-        let mut text = String::new();
-        flate2::read::GzDecoder::new(file).read_to_string(&mut text).unwrap();
+        let text = text_of(format!("tests/fixtures/faults/{shape}.jsonl.zst"));
         all.extend(text.lines().map(|line| judged(shape, line)));
     }
     assert!(all.len() >= 150);
@@ -242,6 +242,23 @@ fn the_sweep_promises_no_start_that_the_kubelet_fails_to_make() {
         |it: &Judged| it.screen.replace("\n  ", " ").contains("starting etcd brings quorum back");
     let (_, wrong) = count(|it| it.screen.contains("CreatePodSandbox"), |it| !promises(it));
     assert_eq!(wrong, 0);
+}
+
+#[test]
+fn an_etcd_that_runs_with_its_defaults_has_its_lost_file_as_the_cause() {
+    let is_lost = |it: &Judged| it.recording.culprit == "/etc/etcd.env" && !it.recording.works;
+    let is_named = |it: &Judged| {
+        it.conclusion.causes[0].evidence[0].starts_with("/etc/etcd.env is")
+            && !it.screen.replace("\n  ", " ").contains("starting etcd brings quorum back")
+    };
+    assert_eq!(count(is_lost, is_named), (3, 0));
+}
+
+#[test]
+fn a_garbled_sqlite_database_is_named_whatever_the_server_logs() {
+    let is_garbled = |it: &Judged| it.recording.fault.ends_with("state.db garbled");
+    let is_named = |it: &Judged| it.conclusion.causes[0].summary.contains("SQLite database");
+    assert_eq!(count(is_garbled, is_named).1, 0);
 }
 
 #[test]

@@ -13,7 +13,8 @@ use rrecover_state::status::Unit;
 
 pub(super) fn unit(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| !node.is_run(Deployment::Kubeadm))?;
-    let mut fault = member(view, node)?;
+    let unconfigured = Fault::new("etcd runs on WHO without its configuration", Remedy::default());
+    let mut fault = member(view, node).or(node.runs_unconfigured().then_some(unconfigured))?;
     // A lost file can make a member look like no member at all, or like one that the others refuse.
     let silent =
         node.etcd().filter(|etcd| is_down(node) || (node.view.is_none() && etcd.has_data()));

@@ -235,6 +235,15 @@ impl<'a> EtcdNode<'a> {
         matches!(self.verdict, MemberVerdict::CertExpired | MemberVerdict::CertMismatch)
     }
 
+    /// Whether etcd has lost its configuration file, and runs with its defaults: without its data and its addresses.
+    pub fn runs_unconfigured(&self) -> bool {
+        self.etcd().filter(|it| self.view.is_none() && it.running_for.is_some()).is_some_and(|it| {
+            let is_damaged = |path: &String| it.facts.inputs.damaged.contains_key(path);
+            it.config.as_ref().is_some_and(|it| it.peer_urls.is_empty())
+                && it.facts.etcd.needs.iter().any(is_damaged)
+        })
+    }
+
     /// Whether the host has data that a remount would make usable.
     pub fn has_read_only_data(&self) -> bool {
         self.etcd().is_some_and(|etcd| etcd.has_data() && etcd.data.read_only)

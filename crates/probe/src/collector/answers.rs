@@ -336,14 +336,14 @@ impl Answers {
     ///
     /// # Errors
     /// The host lacks a usable tool, so that its files would seem to be missing.
-    pub(super) fn accept(
+    pub(super) fn accept<'a>(
         &mut self,
-        batch: &Batch,
+        sections: impl IntoIterator<Item = (String, &'a Kind, &'a [String])>,
         output: &Sections<'_>,
         cut_off: Option<&str>,
     ) -> Result<Vec<Kind>, LookError> {
         let mut late = Vec::new();
-        for ((section, kind), targets) in batch.sections().zip(batch.0.values()) {
+        for (section, kind, targets) in sections {
             let lines = owned(output.lines(&section));
             let (status, rest) = status_and_lines(&lines);
             let is_required = matches!(kind, Kind::Unit | Kind::Run(Run { is_required: true, .. }));

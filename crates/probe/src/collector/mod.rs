@@ -10,6 +10,7 @@ mod run;
 mod script;
 mod sections;
 mod status;
+mod transcript;
 mod unit;
 
 #[cfg(test)]
@@ -20,6 +21,7 @@ pub use run::{Log, Run};
 pub use script::of_any_length;
 pub use sections::FrameError;
 pub use status::Status;
+pub(crate) use transcript::Transcript;
 pub use unit::Properties;
 
 use crate::ProbeLimits;
@@ -51,6 +53,8 @@ pub struct Collector<'a> {
     pub(crate) identifies: bool,
     /// How far the host's clock is ahead of this machine's, in milliseconds.
     pub(crate) clock_offset_ms: Option<i64>,
+    /// Gets each batch and its output, unless it is `None`.
+    pub(crate) transcript: Option<Transcript>,
 }
 
 impl<'a> Collector<'a> {
@@ -75,6 +79,7 @@ impl<'a> Collector<'a> {
             late,
             identifies: false,
             clock_offset_ms: None,
+            transcript: None,
         }
     }
 
@@ -120,13 +125,16 @@ impl<'a> Collector<'a> {
         let begin = if self.identifies { "section user\nprint_user\n" } else { "section begin\n" };
         let text = [&self.start, begin, &batch.script()].concat();
         let answer = script::run(self.connection, self.run_as.clone(), text, self.limits).await?;
+        if let Some(transcript) = &mut self.transcript {
+            transcript.add(&batch, &answer.text, answer.cut_off.clone());
+        }
         let sections = Sections::parse(&answer.text)?;
         let identifies = self.identifies && answer.cut_off.as_deref() != Some("user");
         let user = sections.lines("user").first().copied().unwrap_or("unknown");
         if identifies && user != "0" {
             return Err(LookError::NotRoot(user.to_owned()));
         }
-        let late = self.answers.accept(&batch, &sections, answer.cut_off.as_deref())?;
+        let late = self.answers.accept(batch.sections(), &sections, answer.cut_off.as_deref())?;
         if identifies {
             let theirs = Clock::read(&self.answers).ok().and_then(|it| it.now_ms);
             (self.identifies, self.clock_offset_ms) =

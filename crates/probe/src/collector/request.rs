@@ -67,23 +67,23 @@ impl Batch {
         Self(kinds)
     }
 
-    /// Returns each kind with the name of its section.
-    pub(super) fn sections(&self) -> impl Iterator<Item = (String, &Kind)> {
-        self.0.keys().enumerate().map(|(at, kind)| match kind {
+    /// Returns each kind, between the name of its section and its targets.
+    pub(super) fn sections(&self) -> impl Iterator<Item = (String, &Kind, &[String])> {
+        self.0.iter().enumerate().map(|(at, (kind, targets))| match kind {
             Kind::Test(_)
             | Kind::Bytes(_)
             | Kind::Search(_)
             | Kind::Matches(_)
             | Kind::SecretDigests(_)
-            | Kind::Run(_) => (format!("{}#{at}", kind.name().replace(' ', "_")), kind),
-            _ => (kind.name().to_owned(), kind),
+            | Kind::Run(_) => (format!("{}#{at}", kind.name().replace(' ', "_")), kind, &**targets),
+            _ => (kind.name().to_owned(), kind, &**targets),
         })
     }
 
     /// Returns the shell code that follows `collector.sh`.
     pub(super) fn script(&self) -> String {
         let (mut in_turn, mut stages) = (String::new(), String::new());
-        for ((section, kind), targets) in self.sections().zip(self.0.values()) {
+        for (section, kind, targets) in self.sections() {
             let line = format!("section {}; {}\n", quote(&section), kind.call(targets));
             match kind {
                 Kind::Run(run) if run.is_parallel => {
@@ -137,7 +137,7 @@ impl Kind {
     }
 
     /// Returns the shell code that answers for these targets.
-    fn call(&self, targets: &[String]) -> String {
+    pub(super) fn call(&self, targets: &[String]) -> String {
         let paths = |test: &str, function: &str| format!("with_paths {test} print_{function}");
         let (argument, call) = match self {
             Self::Status => (String::new(), paths("-e", "statuses")),

@@ -98,7 +98,8 @@ fn printed(
     }
     let lines = host.run(Run::of(path).with(arguments.split(' ')).required())?.lines;
     let version = pick(lines).unwrap_or_default().to_owned();
-    if !version.is_empty() {
+    // A recording has only the last probe, which must ask again.
+    if !version.is_empty() && crate::recording::directory().is_none() {
         known().insert(key, [file, version.clone()]);
     }
     Ok(version)
