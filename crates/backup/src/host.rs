@@ -5,7 +5,7 @@ use bytes::Bytes;
 use rrecover_probe as probe;
 use rrecover_probe::ProbeLimits;
 use rrecover_probe::parts::{Inspector, Parts, SAVED_PARTS, inspect};
-use rrecover_shell::{adapt, variables};
+use rrecover_shell::{COMMON, adapt, variables};
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Connection, Input, Output, RunAs, Sink};
 use rrecover_state::kube::paths::KubePaths;
@@ -95,7 +95,8 @@ impl Host {
 
     /// Sends a consistent copy of a SQLite database that is in use, as a `tar`.
     pub(super) async fn sqlite(&self, path: &str, into: Sender<Bytes>) -> Result<(), String> {
-        self.send(variables(&[("database", path)]) + include_str!("host_sqlite.sh"), into).await
+        self.send(variables(&[("database", path)]) + COMMON + include_str!("host_sqlite.sh"), into)
+            .await
     }
 
     /// Sends how the containers were started that no kubelet starts, as JSON.
@@ -224,7 +225,8 @@ impl Host {
         }
     }
 
-    async fn inspect<T>(
+    /// Returns the value of `reader` on this host.
+    pub(super) async fn inspect<T>(
         &self,
         layout: &KubeLayout,
         topic: &'static str,

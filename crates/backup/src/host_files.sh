@@ -23,7 +23,7 @@ usual() {
 		/etc/hosts /etc/resolv.conf /etc/sysctl.conf /etc/sysctl.d /etc/modules-load.d \
 		/usr/local/share/ca-certificates /etc/pki/ca-trust/source/anchors \
 		/etc/crio /etc/containers $files $temporary $node_files ${server_root:+$server_files} $etcd_files; do
-		[ -e "$path" ] || [ -L "$path" ] || continue
+		exists "$path" || continue
 		find "${path%/}"
 		# A link is saved as one: the directory that it leads to comes, too.
 		[ ! -L "$path" ] || [ ! -d "$path" ] || find "$(readlink -f "$path")"
@@ -39,7 +39,7 @@ entries() {
 		{ for (above = $0; sub("/[^/]*$", "", above); ) if (above in link) next }
 		sub("^/", "") && $0' | while IFS= read -r path; do
 		# A temporary file may be gone by now.
-		[ ! -e "/$path" ] && [ ! -L "/$path" ] || printf '%s\n' "$path"
+		! exists "/$path" || printf '%s\n' "$path"
 	done
 }
 

@@ -20,7 +20,7 @@ paths() {
 # At their own paths, optional files would replace those of the new host's system.
 set --
 if [ -n "$parts" ] && room=$(mktemp -d); then
-	trap 'rm -rf "$room"' EXIT
+	remove_at_exit "$room"
 	(umask 077 && mkdir -p "$room/$saved_parts") && printf %s "$parts" >"$room/$saved_parts/list" || exit
 	printf '%s\n' "$optional" | while IFS= read -r path; do
 		[ -z "$path" ] || { mkdir -p "$room/$saved_parts/optional${path%/*}" && ln -s "$path" "$room/$saved_parts/optional$path"; }

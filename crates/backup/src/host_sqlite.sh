@@ -6,7 +6,6 @@
 : inputs "${database-}"
 set -eu
 
-fail() { echo "$1" >&2 && exit 1; }
 generation() { od -An -tx1 -N 32 "$database-wal" 2>/dev/null | grep . || stat -L -c %y "$database"; }
 
 [ -s "$database" ] || fail "$database is missing or empty"
@@ -15,10 +14,9 @@ database=$(readlink -f "$database")
 # What a killed backup has left.
 find "${database%/*}/" -maxdepth 1 -name 'rrecover-copy.*' -mmin +60 -exec rm -rf {} +
 needed=$(du -kcL "$database" "$database-wal" 2>/dev/null | awk 'END { print $1 * 2 }')
-[ "$(df -Pk "$database" | awk 'END { print $(NF - 2) }')" -gt "$needed" ] || fail "a copy of $database needs $needed KiB of free space"
+[ "$(free_bytes "$database")" -gt $((needed * 1024)) ] || fail "a copy of $database needs $needed KiB of free space"
 copy=$(mktemp -d "${database%/*}/rrecover-copy.XXXXXX")
-trap 'rm -rf "$copy"' EXIT
-trap 'exit 1' HUP INT PIPE TERM
+remove_at_exit "$copy"
 
 for _ in $(seq 20); do
 	before=$(generation)

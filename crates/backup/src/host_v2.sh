@@ -7,7 +7,6 @@ set -eu
 has_v2 || exit 0
 umask 077
 scratch=$(mktemp -d /var/tmp/rrecover-v2.XXXXXX)
-trap 'rm -rf "$scratch"' EXIT
-trap 'exit 1' HUP INT TERM
+remove_at_exit "$scratch"
 ETCDCTL_API=2 etcdctl backup --data-dir "$data" --backup-dir "$scratch/etcd" >&2
 tar -C "$scratch" -cf - etcd

@@ -8,7 +8,7 @@ use rrecover_state::kube::last_ran::{Record, digest};
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::kube::saved::{HostArchive, SavedFiles};
 use std::borrow::Cow;
-use std::io::{self, Read as _};
+use std::io::{self, Read, Seek};
 use std::path::{Path, PathBuf};
 
 /// The size up to which a file is read, in bytes.
@@ -133,9 +133,16 @@ pub(super) fn machine(header: &[u8; ELF_HEADER]) -> Option<&'static str> {
 /// # Errors
 /// The file cannot be read, or is no tar archive.
 pub fn list(path: &Path) -> io::Result<HostArchive> {
-    let mut found = HostArchive { path: path.display().to_string(), ..HostArchive::default() };
-    let mut links = Vec::new();
-    for entry in tar::Archive::new(std::fs::File::open(path)?).entries_with_seek()? {
+    Ok(HostArchive {
+        path: path.display().to_string(),
+        ..read_archive(std::fs::File::open(path)?)?
+    })
+}
+
+/// Like [`list`], for an archive that need not be a file.
+pub(super) fn read_archive(archive: impl Read + Seek) -> io::Result<HostArchive> {
+    let (mut found, mut links) = (HostArchive::default(), Vec::new());
+    for entry in tar::Archive::new(archive).entries_with_seek()? {
         let mut entry = entry?;
         let (name, kind) = (format!("/{}", entry.path()?.display()), entry.header().entry_type());
         if kind.is_pax_global_extensions() {

@@ -246,7 +246,8 @@ fn programs_for_others_have_nothing_that_names_their_host() {
         std::fs::write(path(kind), kind).unwrap();
         parts.add(kind, [path(kind)]);
     }
-    let script = crate::host::programs_script(&parts, std::iter::empty());
+    let script = rrecover_shell::COMMON.to_owned()
+        + &crate::host::programs_script(&parts, std::iter::empty());
     let output = Command::new("sh").args(["-c", &script]).output().unwrap();
     std::fs::write(path("tar"), output.stdout).unwrap();
     let names = names(scratch.path().join("tar").as_path());

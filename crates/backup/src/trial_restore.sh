@@ -10,11 +10,8 @@ umask 077
 scratch=$(mktemp -d /var/tmp/rrecover-trial.XXXXXX)
 enter_scratch
 # Space for the snapshot, the restored database and its log: a trial must not fill a disk that etcd may use.
-free=$(df -Pk . | awk 'NR == 2 { print $4 }')
-if [ "$free" -lt $((kilobytes * 3)) ]; then
-	echo "$scratch has $free KiB free, but the trial restore needs $((kilobytes * 3)) KiB" >&2
-	exit 1
-fi
+free=$(($(free_bytes .) / 1024))
+[ "$free" -ge $((kilobytes * 3)) ] || fail "$scratch has $free KiB free, but the trial restore needs $((kilobytes * 3)) KiB"
 if [ "$is_packed" = true ]; then
 	tar -xf -
 	programs=$scratch

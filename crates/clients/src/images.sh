@@ -11,15 +11,14 @@ find_client() {
 		ctr:*) found=$(timeout 20 ctr -n k8s.io containers list -q 2>/dev/null) ;;
 		nerdctl:*) found=$(timeout 20 nerdctl -n k8s.io ps -aq 2>/dev/null) ;;
 		docker:*) found=$(timeout 20 docker ps -aq --filter label=io.kubernetes.pod.uid 2>/dev/null) ;;
-		skopeo:crio | crictl:*) found=$(cri_images 2>/dev/null) ;;
+		skopeo:crio | crictl:*) found=$(cri 20 images --quiet 2>/dev/null) ;;
 		*) found= ;;
 		esac
 		[ -z "$found" ] || { client=$one && return; }
 	done
 	# A containerd that has lost its database has no containers.
 	if [ "${runtime-}" = containerd ] && timeout 20 ctr version >/dev/null 2>&1; then client=ctr && return; fi
-	echo "no container runtime client on this host lists any Kubernetes containers" >&2
-	exit 1
+	fail "no container runtime client on this host lists any Kubernetes containers"
 }
 
 # cri SECONDS ARGUMENT…
@@ -29,97 +28,39 @@ cri() (
 	timeout "$seconds" crictl --runtime-endpoint "$endpoint" --image-endpoint "$endpoint" "$@"
 )
 
-# CRI-O shows its images to crictl, and skopeo copies them from the storage that they share.
-cri_images() {
-	cri 20 images --verbose | awk '
-		$1 == "ID:" { kind = "image" }
-		$1 == "RepoTags:" { print "image " $2; kind = "alias" }
-		$1 == "RepoDigests:" { print kind " " $2 }'
-}
-
-# docker_images COMMAND…: the same for Docker and nerdctl.
-docker_images() {
-	"$@" images --digests --format '{{.Repository}} {{.Tag}} {{.Digest}}' | awk '
-		$1 == "<none>" { next }
-		{ kind = "image" }
-		$2 !~ /^(<none>|sha256:)/ { print "image " $1 ":" $2; kind = "alias" }
-		$NF ~ /^sha256:/ { print kind " " $1 "@" $NF }'
-}
-
-# containerd_setting PATTERN: prints the values that containerd's configuration has for these keys.
-containerd_setting() {
+# containerd_settings PATTERN: prints these keys of containerd's configuration. Others may hold a registry's password.
+containerd_settings() {
 	timeout 20 "${runtime_binary:-containerd}" ${runtime_config:+--config "$runtime_config"} config dump 2>/dev/null |
-		sed -nE "s/^ *($1) = [\"'](.+)[\"']\$/\2/p"
+		grep -E "^ *($1) = "
 }
 
-# Prints `client NAME`, and then a line for each of these:
-#   image NAME     an image that is here
-#   alias NAME     the digest of one that has a tag
-#   pulled NAME REFERENCE  one that containerd has pulled for the kubelet, and its repository and digest
-#   partial NAME   one whose layers containerd has discarded after unpacking them
-#   used NAME      one that a container here is made of
-#   static NAME    one that a static pod runs
-#   sandbox NAME   one that holds pods together
+# show SECTION COMMAND…
+show() { printf '\n== %s\n' "$1" && shift && { "$@" || :; }; }
+
+# Prints what the client says about its images and containers. CRI-O shows its images to crictl.
 look() {
 	[ -n "$client" ] || find_client
-	echo "client $client"
-	for one in ${pod_images-}; do echo "static $one"; done
-	used | sed 's/^/used /'
+	show client echo "$client"
+	show static echo "${pod_images-}"
 	case $client in
 	ctr)
-		# A pull also records the image under its digest, which an import does not.
-		ctr -n k8s.io images list | awk '
-			NR > 1 { print "image " $1; digest[$1] = $3 }
-			END {
-				for (name in digest) {
-					reference = name
-					sub(/(:[^\/]*|@.*)$/, "", reference)
-					reference = reference "@" digest[name]
-					if (reference in digest) print "pulled " name " " reference
-				}
-			}'
-		ctr -n k8s.io images check 2>/dev/null | awk '$4 == "incomplete" { print "partial " $1 }'
-		ctr -n k8s.io containers list 'labels."io.cri-containerd.kind"==sandbox' |
-			awk 'NR > 1 { print "sandbox " $2 }' | sort -u
-		# A container has only the first of its image's names.
-		containerd_setting 'sandbox_image|sandbox' | sed 's/^/sandbox /'
+		show images ctr -n k8s.io images list
+		show check ctr -n k8s.io images check 2>/dev/null
+		show containers ctr -n k8s.io containers list
+		show sandboxes ctr -n k8s.io containers list 'labels."io.cri-containerd.kind"==sandbox'
+		show settings containerd_settings 'sandbox_image|sandbox'
 		;;
-	nerdctl)
-		docker_images nerdctl -n k8s.io
-		nerdctl -n k8s.io ps -a --format '{{.Image}}' | grep pause | sort -u | sed 's/^/sandbox /'
-		;;
-	docker)
-		docker_images docker
-		docker ps --filter label=io.kubernetes.docker.type=podsandbox --format '{{.Image}}' |
-			sort -u | sed 's/^/sandbox /'
+	nerdctl | docker)
+		if [ "$client" = docker ]; then set -- docker; else set -- nerdctl -n k8s.io; fi
+		show images "$@" images --no-trunc --digests --format '{{.ID}} {{.Repository}} {{.Tag}} {{.Digest}}'
+		show containers "$@" ps -a --no-trunc --format '{{.Image}}'
+		show sandboxes "$@" ps --filter label=io.kubernetes.docker.type=podsandbox --format '{{.Image}}'
 		;;
 	skopeo | crictl)
-		cri_images
-		crio config 2>/dev/null | sed -n 's/^[# ]*pause_image *= *"\(..*\)"$/sandbox \1/p'
+		show images cri 20 images --verbose
+		crio config 2>/dev/null | show settings grep pause_image
 		;;
 	esac
-}
-
-# The images that containers here are made of, one a line.
-used() {
-	case $client in
-	ctr) ctr -n k8s.io containers list | awk 'NR > 1 { print $2 }' ;;
-	nerdctl) nerdctl -n k8s.io ps -a --format '{{.Image}}' ;;
-	docker) docker_used ;;
-	skopeo | crictl) cri_images | sed -n 's/^image //p' ;;
-	esac | sort -u
-}
-
-# A kubelet starts containers by the digest of their image, and a host that loads it by that has no name for it.
-docker_used() {
-	{
-		docker images --no-trunc --format '{{.ID}} {{.Repository}}:{{.Tag}}' | grep -v '<none>'
-		docker ps -a --no-trunc --format '{{.Image}}'
-	} | awk '
-		{ digest = $1; sub(/^sha256:/, "", digest) }
-		NF == 2 { names[digest] = names[digest] $2 "\n"; next }
-		digest in names { printf "%s", names[digest]; next }
-		{ print }'
 }
 
 # From containerd 2 on, `ctr` goes through a service, and may end before the last of an archive has come from it.
@@ -143,7 +84,7 @@ save() {
 # skopeo writes one image a file, and no stream: they go as an archive of such files.
 save_each() (
 	room=$(mktemp -d /var/tmp/images.XXXXXX)
-	trap 'rm -rf "$room"' EXIT
+	remove_at_exit "$room"
 	number=0
 	for image; do
 		number=$((number + 1))
@@ -154,11 +95,11 @@ save_each() (
 
 load_each() (
 	room=$(mktemp -d /var/tmp/images.XXXXXX)
-	trap 'rm -rf "$room"' EXIT
+	remove_at_exit "$room"
 	tar -C "$room" -xf - || exit
-	for file in "$room"/*.tar; do
-		image=$(tar -xOf "$file" manifest.json | sed 's/.*"RepoTags":\["\([^"]*\)".*/\1/')
-		skopeo --insecure-policy copy -q "docker-archive:$file" "containers-storage:$image" >&2 || exit
+	number=0
+	for image; do
+		skopeo --insecure-policy copy -q "docker-archive:$room/$((number += 1)).tar" "containers-storage:$image" >&2 || exit
 	done
 )
 
@@ -171,19 +112,20 @@ import_own_platform() {
 	ctr_images import "$@" -
 }
 
+# load NAME…: imports the archive on standard input, which has these images in this order.
 load() {
 	case $client in
 	ctr) import_own_platform ;;
 	nerdctl) nerdctl -n k8s.io load ;;
 	docker) docker load ;;
-	skopeo) load_each ;;
+	skopeo) load_each "$@" ;;
 	*) echo "$client cannot load images" >&2 && return 1 ;;
 	esac
 }
 
 # Prints the directory in which containerd finds its configuration for the registry of this image, if there is one.
 hosts_dir() (
-	for one in $(containerd_setting config_path | tr : ' ') /etc/containerd/certs.d /etc/docker/certs.d; do
+	for one in $(containerd_settings config_path | cut -d = -f 2 | tr ":\"'" '   ') /etc/containerd/certs.d /etc/docker/certs.d; do
 		for name in "${1%%/*}" "$(echo "${1%%/*}" | sed 's/:\([0-9]*\)$/_\1_/')" _default; do
 			[ ! -d "$one/$name" ] || { echo "$one" && return; }
 		done
@@ -203,15 +145,6 @@ from_registry() (
 	done
 	directory=$(hosts_dir "$image")
 	timeout "$seconds" ctr -n k8s.io "$@" ${directory:+--hosts-dir "$directory"} "$image" >/dev/null
-)
-
-# fetch_layers SECONDS NAME: gets the discarded layers of an image back. It asks for the digest, so that a tag which has
-# moved in the registry stays as it is here. It also repeats the labels, one of which may protect the image from removal.
-fetch_layers() (
-	listed=$(ctr -n k8s.io images list | awk -v "name=$2" '$1 == name { print $3, $NF }')
-	set -- "$1" "$(echo "$2" | sed 's/@.*//; s/:[^/]*$//')@${listed% *}" content fetch
-	for one in $(echo "${listed#* }" | tr , '\n' | grep '='); do set -- "$@" --label "$one"; done
-	from_registry "$@"
 )
 
 # pull SECONDS NAME: through the runtime itself if possible, which has its own mirrors and credentials.

@@ -17,20 +17,19 @@ pub mod templates;
 mod tests;
 
 use rrecover_playbook::modules::ModuleError;
+use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_ssh::files::FileError;
 
-/// Shell functions for the images of a host's container runtime.
-pub const IMAGES: &str =
-    concat!(include_str!("../../shell/src/preamble.sh"), include_str!("images.sh"));
-
-/// The shell function `relabel`.
-pub const RELABEL: &str = include_str!("relabel.sh");
+/// Shell functions for the images of a host's container runtime. They follow the preamble.
+pub const IMAGES: &str = include_str!("images.sh");
 
 /// Shell functions that run a temporary etcd. The script sets `scratch` and `seconds`, and includes `ca.sh`.
 pub const SCRATCH_ETCD: &str = include_str!("scratch_etcd.sh");
 
-/// The shell function `sync_disks`.
-pub const SYNC_DISKS: &str = include_str!("sync_disks.sh");
+/// Starts a script that needs no layout, with the functions of [`rrecover_shell::COMMON`].
+pub fn common_script() -> HostScript {
+    HostScript::default().then(rrecover_shell::COMMON)
+}
 
 /// A failed file transfer as the error of a step. A lost connection stays a transport error.
 pub fn file_error(error: FileError) -> ModuleError {

@@ -83,6 +83,6 @@ wait_for_scratch_etcd() {
 			restart_scratch_etcd_for_root || return
 		fi
 		kill -0 "$etcd_pid" 2>/dev/null && [ "$(date +%s)" -lt "$end" ] || scratch_failed || return
-		sleep 0.1 2>/dev/null || sleep 1
+		pause 0.1
 	done
 }

@@ -1,6 +1,7 @@
 //! Tests the shell functions that run a temporary etcd, with a real etcd.
 
 use super::SCRATCH_ETCD;
+use rrecover_shell::COMMON;
 use rrecover_testing::etcd::Cluster;
 use rrecover_testing::newest_etcd;
 use std::os::unix::fs::FileExt as _;
@@ -17,7 +18,7 @@ fn stopped_member(version: &str) -> Cluster {
 /// Starts a temporary etcd on the member's data for `seconds`, waits until it accepts a write, and runs `then`.
 fn run(cluster: &Cluster, seconds: u8, then: &str) -> Output {
     let script = format!(
-        "set -eu\nPATH=$1:$PATH scratch=$2 seconds={seconds}\n{SCRATCH_ETCD}enter_scratch\n\
+        "set -eu\nPATH=$1:$PATH scratch=$2 seconds={seconds}\n{COMMON}{SCRATCH_ETCD}enter_scratch\n\
          run_scratch_etcd --data-dir .\nwait_for_scratch_etcd 60 etcdctl put key value\n{then}"
     );
     let arguments = [&cluster.bin, &cluster.members[0].data_dir];

@@ -23,10 +23,6 @@ pub mod plan;
 pub mod playbook;
 pub mod program;
 pub mod template;
-#[cfg(test)]
-#[expect(dead_code, unreachable_pub, reason = "a file of a crate that depends on this one")]
-#[path = "../../testing/src/local.rs"]
-mod testing;
 pub mod vault;
 mod wildcard;
 mod words;

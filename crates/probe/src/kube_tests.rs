@@ -7,11 +7,11 @@ use crate::kube::Kubernetes;
 use crate::node::{Adaptation, endpoint};
 use crate::parts::Inspector;
 use rrecover_ssh::LocalConnection;
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::kube::status::KubeHost;
 use rrecover_state::paths::EtcdPaths;
 use rrecover_state::status::Unit;
+use rrecover_testing::fake::FakeConnection;
 use rrecover_testing::virtual_host::VirtualHost;
 
 const SERVER: &str = "{kind: Pod, metadata: {name: kube-apiserver}, spec: {containers: [

@@ -59,7 +59,7 @@ impl Run {
         let host = Host { connection, run_as: pool.run_as(name) };
         let file = tokio::fs::File::open(snapshot).await.map_err(text)?;
         let size = file.metadata().await.map_err(text)?.len();
-        let material = Material { files: 0, snapshot: size, host_keys: true };
+        let material = Material { keys: 0, snapshot: size, host_keys: true };
         let members = self.session.etcd_hosts().map_err(told)?;
         let borrowed = BorrowedEtcd::for_host(&host, &etcd, pool, &members).await?;
         let twin = Twin::open(host.clone(), (&etcd, &kube), borrowed.as_ref(), material, file);

@@ -18,8 +18,7 @@ copy_etcd_from_image() {
 keep_from() (
 	mkdir -p "$kept_programs" && chmod 0700 "${kept_programs%/*}" "$kept_programs" || exit
 	new=$(mktemp -d "$kept_programs/.new.XXXXXX") || exit
-	trap 'rm -rf "$new"' EXIT
-	trap 'exit 1' HUP INT PIPE TERM
+	remove_at_exit "$new"
 	"$@" "$new" || exit
 	if [ -f "$new/etcd" ]; then rm -f "$kept_programs/image" && printf '%s\n' "$etcd_image" >"$new/image" || exit; fi
 	for name in etcdutl etcdctl etcd image; do
@@ -51,8 +50,7 @@ supply_programs() {
 # Prints a tar of those of etcd's binaries that this host has, wherever they are.
 send_programs() (
 	new=$(mktemp -d /var/tmp/rrecover-etcd.XXXXXX) || exit
-	trap 'rm -rf "$new"' EXIT
-	trap 'exit 1' HUP INT PIPE TERM
+	remove_at_exit "$new"
 	[ -n "${programs-}" ] || copy_etcd_from_image "$new" || :
 	for name in etcd etcdctl etcdutl; do
 		[ $name != etcd ] || has_etcd || continue

@@ -29,17 +29,31 @@ pub const MAIN_PROCESS: &str = include_str!("main_process.sh");
 /// Defines the shell function `request`, which asks the host's API server with curl.
 pub const REQUEST: &str = include_str!("request.sh");
 
-/// Defines the shell functions that stop the containers of a server. They need the `server_*` variables.
-pub const SERVER_PODS: &str = include_str!("server_pods.sh");
+/// Defines the shell functions that stop containers. Those for a server need the `server_*` variables.
+pub const CONTAINERS: &str = include_str!("containers.sh");
 
-/// Sets `PATH` and the runtime's socket from the layout's variables, as far as these are set.
-pub const PREAMBLE: &str = include_str!("preamble.sh");
+/// Defines the shell functions that every script may use, such as `fail`, `refuse` and `rewrite`.
+pub const COMMON: &str = concat!(include_str!("common.sh"), include_str!("kubeconfig.sh"));
+
+/// [`COMMON`], and then sets `PATH` and the runtime's socket from the layout's variables, as far as these are set.
+pub const PREAMBLE: &str =
+    concat!(include_str!("common.sh"), include_str!("kubeconfig.sh"), include_str!("preamble.sh"));
 
 /// Returns the shell code that sets these variables.
 pub fn variables(all: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
     all.iter()
         .flat_map(|(name, value)| [format!("{}=", name.as_ref()), quote(value.as_ref()) + "\n"])
         .collect()
+}
+
+/// Returns the `sed` script that replaces a text. Neither has a line break.
+pub fn substitution(old: &str, new: &str) -> String {
+    let escaped = |text: &str, special: &str| -> String {
+        text.chars()
+            .flat_map(|it| special.contains(it).then_some('\\').into_iter().chain([it]))
+            .collect()
+    };
+    format!("s#{}#{}#\n", escaped(old, r"\.*[^$#"), escaped(new, r"\&#"))
 }
 
 /// Returns the start of a script: [the layout's variables](KubeLayout::variables), and the preamble.

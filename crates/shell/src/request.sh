@@ -3,13 +3,12 @@
 # Writes nothing. If a request fails, the caller repeats it with kubectl, whose errors the diagnosis knows.
 : inputs "${api_host-} ${api_port-} ${kubeconfig-} ${old_client-} ${tls_server_name-}"
 
-embedded() { sed -n "s/^ *$1-data: *//p" "$kubeconfig" | base64 -d; }
-
 # Reads the identity for all later requests, if the host has curl and the kubeconfig embeds exactly one.
 read_identity() {
 	api_key=
 	[ -z "${old_client-}" ] && command -v curl >/dev/null && [ "$(grep -c '^ *client-key-data:' "$kubeconfig")" = 1 ] || return 0
-	api_key=$(embedded client-key) api_certificate=$(embedded client-certificate) api_ca=$(embedded certificate-authority)
+	api_key=$(embedded client-key "$kubeconfig") api_certificate=$(embedded client-certificate "$kubeconfig")
+	api_ca=$(embedded certificate-authority "$kubeconfig")
 } 2>/dev/null
 
 # request SECONDS PATHS [OPTION...]: prints the responses, which share one connection. PATHS is separated by spaces.

@@ -7,7 +7,6 @@
 mod compression;
 mod connection;
 mod failure;
-pub mod fake;
 pub mod files;
 mod jump_list;
 mod known_hosts;

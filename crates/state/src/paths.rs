@@ -4,7 +4,6 @@ pub use super::directory::PathError;
 use super::directory::checked;
 use super::kube::paths::KubePaths;
 pub use crate::distribution::Deployment;
-use crate::distribution::Distribution;
 use crate::distribution::kubespray::defaults;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -95,11 +94,6 @@ impl EtcdPaths {
             deployment: variable("etcd_deployment_type")
                 .and_then(|value| value.as_str().and_then(Deployment::named)),
         })
-    }
-
-    /// Whether etcd might be a static pod that is configured like a systemd service, as on OpenShift 3.10 masters.
-    pub fn may_be_a_pod(&self) -> bool {
-        Distribution::all(|one| one.pod_dirs).any(|directory| self.manifest.starts_with(directory))
     }
 }
 

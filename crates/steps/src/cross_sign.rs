@@ -1,10 +1,10 @@
 //! `cross_sign`: signs the CA certificate `src` with the CA `ca`, so that clients that trust `ca` also accept `src`.
 
-use super::host_script::{HostScript, absolute};
+use super::host_script::absolute;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
+use rrecover_clients::common_script;
 use rrecover_clients::signer::{Certificate, PEM, Signer};
 use rrecover_ssh::Input;
 
@@ -32,9 +32,8 @@ impl Module for CrossSign {
             ModuleError::Failed(format!("{src} contains no readable certificate"))
         })?;
         let signed = Signer::new(context, &ca).cross_sign(&certificate).await?;
-        HostScript::default()
+        common_script()
             .set("dest", &dest)
-            .then(RELABEL)
             .then(r#"cat >"$dest.new" && mv "$dest.new" "$dest" && relabel "$dest""#)
             .run_with(context, "writing a certificate", "mv", Input::Bytes(signed.into()))
             .await?;

@@ -61,7 +61,6 @@ mod static_pod;
 #[cfg(test)]
 mod testing;
 
-use rrecover_clients::SYNC_DISKS;
 use rrecover_playbook::modules::{
     Args, Context, Module, ModuleError, Outcome, Parameter, args, diff, host_script, service,
     source,

@@ -4,7 +4,6 @@
 //! step must not require what an earlier step may supply, such as the `kubeadm` that `kube_install` copies. Otherwise a
 //! recovery that would work is refused.
 
-use rrecover_base::quote;
 use rrecover_probe::parts::Inspector;
 use serde_json::{Map, Value};
 
@@ -45,7 +44,7 @@ pub enum Need {
         /// Whether certificates are signed outside the cluster, so that CAs need no key.
         external: bool,
     },
-    /// Reports a peer's unpackaged files that this host will not get. This only causes a [`NOTE`], not a refusal.
+    /// Reports a peer's unpackaged files that this host will not get. This only causes a note, not a refusal.
     Uncopied {
         peer: String,
         /// Whether this host becomes a worker.
@@ -164,7 +163,7 @@ impl Need {
         }
     }
 
-    /// Returns what [`Self::check`] has to know of that peer. If the peer is not ready yet, it is `None`, and the check
+    /// Returns what the check of this need has to know of that peer. If the peer is not ready yet, it is `None`, and the check
     /// is left to the step itself.
     pub fn survey(&self, peer: &Inspector<'_>) -> Option<String> {
         match *self {
@@ -185,64 +184,5 @@ impl Need {
             }
             _ => None,
         }
-    }
-
-    /// Returns shell code that prints this need if unmet. Run it after `needs.sh`. `survey` is that of the peer.
-    pub fn check(&self, survey: &str) -> String {
-        match self {
-            Self::Binary(name) => format!("need_binary {name}"),
-            Self::File(path) => format!("need_file {}", quote(path)),
-            Self::Creatable(path) => format!("need_creatable {}", quote(path)),
-            Self::Replaceable(path) => format!("need_replaceable {}", quote(path)),
-            Self::RunDirectory => "need_writable /var/lib/rrecover".to_owned(),
-            Self::MovableData => "need_movable_data".to_owned(),
-            Self::CertificateDirectory => "need_writable \"$cert_dir\"".to_owned(),
-            Self::Configuration => "need_configuration".to_owned(),
-            Self::Administrator => "need_administrator".to_owned(),
-            Self::Unit => "need_unit".to_owned(),
-            Self::NodeDirectories => "need_node_directories".to_owned(),
-            Self::KubeadmRenewal(days) => {
-                format!("need_kubeadm_renewal {}", days.saturating_mul(86_400))
-            }
-            Self::LikeNode { peer, .. } => {
-                format!("need_like_node {} {}", quote(peer), quote(survey))
-            }
-            Self::SharedFiles { peer, .. } => {
-                format!("need_shared_files {} {}", quote(peer), quote(survey))
-            }
-            Self::Uncopied { peer, .. } => {
-                format!("note_uncopied {} {}", quote(peer), quote(survey))
-            }
-        }
-    }
-}
-
-/// The shell functions that [`Need::check`] calls. They require the variables that describe the host's layout.
-pub const CHECKS: &str = include_str!("needs.sh");
-/// Marks an output line of [`Need::check`] as a note, which is shown with the plan and causes no refusal.
-pub const NOTE: &str = "note: ";
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// `modprobe` is a stand-in that knows one module.
-    #[test]
-    fn a_node_needs_the_kernel_modules_that_its_peer_has_loaded() {
-        let directory = tempfile::tempdir().unwrap();
-        let modprobe = "#!/bin/sh\n[ \"$*\" = '-n -q rr_present' ]\n";
-        rrecover_testing::write_script(directory.path().join("modprobe"), modprobe);
-        let need = Need::LikeNode { peer: "node1".to_owned(), docker: false };
-        let script = format!(
-            "PATH={}:$PATH deployment= pod= unit= env_file= etcd_settings= configured_by= wal_dir= data_parent= joins=\n{CHECKS}{}",
-            directory.path().display(),
-            need.check("module\trr_present\nmodule\trr_absent\n")
-        );
-        let output = std::process::Command::new("sh").args(["-c", &script]).output().unwrap();
-        let said = String::from_utf8(output.stdout).unwrap();
-        assert!(
-            said.lines().count() == 1 && said.contains("`rr_absent`, which node1 has loaded"),
-            "{said}"
-        );
     }
 }

@@ -1,6 +1,7 @@
 //! Provides tests with a real containerd of their own, and a stand-in for a registry.
 
 use rrecover_clients::IMAGES;
+use rrecover_shell::PREAMBLE;
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 use std::collections::HashMap;
@@ -182,7 +183,7 @@ impl Containerd {
     pub fn script(&self, static_pods: &str) -> String {
         format!(
             "client=ctr runtime=containerd runtime_socket={0}/socket runtime_config={0}/config.toml runtime_root={0}/root\n\
-             pod_images='{static_pods}'\nexport CONTAINERD_SNAPSHOTTER=native\n{IMAGES}",
+             pod_images='{static_pods}'\nexport CONTAINERD_SNAPSHOTTER=native\n{PREAMBLE}{IMAGES}",
             self.directory.path().display()
         )
     }

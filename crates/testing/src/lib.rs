@@ -8,6 +8,7 @@
 
 pub mod containerd;
 pub mod etcd;
+pub mod fake;
 mod local;
 pub mod virtual_host;
 

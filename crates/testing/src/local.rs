@@ -1,6 +1,6 @@
 //! Provides tests with ports and executables that no other test uses.
 
-use rrecover_ssh::fake::FakeConnection;
+use crate::fake::FakeConnection;
 use std::net::TcpListener;
 use std::path::Path;
 use std::process::Command;

@@ -194,16 +194,15 @@
             "s/^( *(address|peerAddress): *[\"']?){{ near | regex_escape }}([\"' ]|$)/\\1{{ me }}\\3/" /etc/k0s/k0s.yaml
 
         - name: See how the other controller is started
-          shell: >-
-            sed -n 's/^ExecStart=[^ ]* controller//p' /etc/systemd/system/k0scontroller.service |
-            sed 's/ --token-file=[^ ]*//'
+          slurp:
+            src: /etc/systemd/system/k0scontroller.service
           delegate_to: "{{ cluster.etcd.coordinator }}"
-          register: start_options
-          changed_when: false
-          check_mode: false
+          register: its_unit
 
         - name: Install the controller
-          command: k0s install controller {{ start_options.stdout }}
+          command: >-
+            k0s install controller {{ its_unit.content | b64decode | regex_findall('(?m)^ExecStart=[^ ]* controller(.*)')
+            | join(' ') | regex_replace(' --token-file=[^ ]*', '') }}
 
     # Its API server may have only just started.
     - name: Get a token

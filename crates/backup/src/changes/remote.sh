@@ -9,15 +9,11 @@
 
 set -eu
 umask 077
-refuse() {
-	echo "$1" >&2
-	exit 1
-}
-command -v openssl >/dev/null || refuse 'there is no openssl'
+command -v openssl >/dev/null || fail 'there is no openssl'
 # Hardened hosts run no binary from /var/tmp.
 scratch=$(mktemp -d /var/lib/rrecover-replay.XXXXXX)
 enter_scratch
-[ "$(df -Pk . | awk 'NR == 2 { print $4 }')" -ge "$kilobytes" ] || refuse "/var/lib has less than $kilobytes KiB free"
+[ "$(free_bytes .)" -ge $((kilobytes * 1024)) ] || fail "/var/lib has less than $kilobytes KiB free"
 for file in $files; do
 	head -c "${file#*:}" >"${file%:*}"
 	chmod u+x "${file%:*}"
@@ -25,7 +21,7 @@ done
 if ./etcd --version >/dev/null 2>&1; then
 	prepend_path "$scratch"
 elif ! { has_etcd || copy_etcd_from_image "$scratch"; } || ! is_of_minor etcd "$minor"; then
-	refuse "there is no etcd $minor, and no backup has one that runs there"
+	fail "there is no etcd $minor, and no backup has one that runs there"
 fi
 # The first to go when memory ends.
 echo 1000 >/proc/self/oom_score_adj

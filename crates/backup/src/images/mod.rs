@@ -61,7 +61,7 @@ impl<'a> Export<'a> {
             let ready = match images.exportable(image) {
                 Ok(_) => Ok(()),
                 Err(gone @ Obstacle::Discarded) if Instant::now() < end => {
-                    let fetch = format!("fetch_layers {} {}", ONE.as_secs(), quote(name));
+                    let fetch = images.fetch_layers(name, ONE.as_secs());
                     let fetched = export.run(&fetch).await?.map(drop);
                     fetched.map_err(|error| format!("{gone}, and fetching them failed: {error}"))
                 }

@@ -4,6 +4,7 @@ use super::contents::Contents;
 use super::{Export, Host};
 use bytes::Bytes;
 use rrecover_clients::IMAGES;
+use rrecover_shell::PREAMBLE;
 use rrecover_ssh::LocalConnection;
 use rrecover_testing::containerd::{Containerd, Registry};
 use std::sync::Arc;
@@ -118,7 +119,7 @@ async fn an_image_with_a_compatible_second_platform_makes_the_round_trip() {
 async fn cri_o_without_skopeo_says_what_to_install() {
     let script = format!(
         r#"client= runtime=crio pod_images={ETCD}
-        {IMAGES}
+        {PREAMBLE}{IMAGES}
         command() {{ [ "$2" = crictl ]; }}
         cri() {{ printf 'ID: 1\nRepoTags: {ETCD}\n'; }}
         "#

@@ -2,7 +2,8 @@
 //! identifies the last write to each object.
 
 use super::content::OF_EVERY_NAMESPACE;
-use super::read::{Take, json};
+use super::paging::FIRST_PAGE;
+use super::read::{More, Take, json};
 use super::{Api, Kind, ReadError, kinds};
 use bytes::Bytes;
 use jiff::Timestamp;
@@ -76,7 +77,7 @@ fn by_path(kinds: &[Kind]) -> BTreeMap<String, Arc<str>> {
 
 /// The path of a list in pages.
 pub(super) fn all_of(path: &str) -> String {
-    format!("{path}?limit=500")
+    format!("{path}?{FIRST_PAGE}")
 }
 
 struct Listing<F> {
@@ -92,16 +93,17 @@ impl<F: FnMut(Key, Seen) + Send + 'static> Take for Listing<F> {
     const ANSWER: &str =
         "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
-    fn page(&mut self, path: &str, page: &mut dyn Read) -> io::Result<()> {
+    fn page(&mut self, path: &str, page: &mut dyn Read, more: More<'_>) -> io::Result<()> {
         let mut start = [0; MAGIC.len()];
         page.read_exact(&mut start)?;
         if start != *MAGIC {
-            return json(path, &mut (&start[..]).chain(page), self);
+            return json(path, &mut (&start[..]).chain(page), more, self);
         }
         let mut bytes = Vec::new();
         page.read_to_end(&mut bytes)?;
         let envelope = Envelope::decode(Bytes::from(bytes)).map_err(io::Error::other)?;
         let list = List::decode(envelope.raw).map_err(io::Error::other)?;
+        more(&list.metadata.unwrap_or_default().next)?;
         for metadata in list.items.into_iter().filter_map(|item| item.metadata) {
             self.add(path, &metadata);
         }
@@ -142,7 +144,16 @@ struct Envelope {
 }
 
 #[derive(Clone, PartialEq, Message)]
+struct ListMetadata {
+    /// The token of the next page.
+    #[prost(string, tag = "3")]
+    next: String,
+}
+
+#[derive(Clone, PartialEq, Message)]
 struct List {
+    #[prost(message, optional, tag = "1")]
+    metadata: Option<ListMetadata>,
     #[prost(message, repeated, tag = "2")]
     items: Vec<Listed>,
 }
@@ -334,7 +345,7 @@ mod tests {
         let kinds = BTreeMap::from([("/x".to_owned(), Arc::from("ConfigMap"))]);
         let each = move |key: Key, _: Seen| sender.send(key).unwrap();
         let mut listing = Listing { all: false, kinds, inventory: Inventory::default(), each };
-        listing.page("/x", &mut &*page).unwrap();
+        listing.page("/x", &mut &*page, &mut |_| Ok(())).unwrap();
         let count = listing.inventory.len();
         drop(listing);
         (count, keys.iter().collect())
@@ -345,7 +356,7 @@ mod tests {
         let value = json!({"metadata": {"name": "a", "namespace": "n"}});
         let json = json!({"kind": "List", "items": [value]}).to_string();
         let item = Listed { metadata: Some(Metadata::from(&value["metadata"])) };
-        let raw = List { items: vec![item] }.encode_to_vec().into();
+        let raw = List { metadata: None, items: vec![item] }.encode_to_vec().into();
         let binary = [MAGIC.to_vec(), Envelope { raw }.encode_to_vec()].concat();
         assert_eq!(listed(json.as_bytes()), (1, vec![("ConfigMap".into(), "n/a".into())]));
         assert_eq!(listed(&binary), listed(json.as_bytes()));

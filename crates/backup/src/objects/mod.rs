@@ -8,6 +8,7 @@ mod inventory;
 mod kinds;
 mod managers;
 mod owners_and_status;
+mod paging;
 mod plan;
 mod read;
 mod readiness;
@@ -23,16 +24,19 @@ pub use kinds::{Kind, kinds};
 pub use restore::ObjectRestore;
 
 use super::{Host, Twin, TwinError};
+use paging::Requests;
 use read::{Take, answers};
 use rrecover_base::quote;
 use rrecover_clients::kubectl::CLIENT;
 use rrecover_probe::{LookError, client_script};
+use rrecover_shell::COMMON;
 use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::paths::EtcdPaths;
 use serde_json::{Value, json};
+use std::os::fd::AsRawFd as _;
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
 
@@ -86,21 +90,22 @@ impl Api<'_> {
     /// Asks for each path, and hands every element of the answers to `taker`, one at a time.
     async fn read<T: Take>(&self, paths: &[String], taker: T) -> Result<T, ReadError> {
         let (pieces, received) = channel(AHEAD);
-        let reading = tokio::task::spawn_blocking(move || answers(received, taker));
+        let answer = |reason| ReadError::Answer { of: self.name(), reason };
+        let (reads, writes) = std::io::pipe().map_err(|error| answer(error.to_string()))?;
+        let requests = Requests::new(writes, paths);
+        let reading = tokio::task::spawn_blocking(move || answers(requests, received, taker));
         let list = format!("accept={}\n{LIST}", quote(T::ANSWER));
-        let paths = Input::Bytes(
-            paths.iter().flat_map(|path| [path.as_str(), "\n"]).collect::<String>().into(),
-        );
+        let paths = Input::File(format!("/dev/fd/{}", reads.as_raw_fd()).into());
         let output = match self {
             Self::Twin(twin) => {
                 let client = "client() { kubectl \"$@\"; }\n";
-                twin.run(&format!("{client}{list}"), paths, Sink::Pieces(pieces)).await?
+                twin.run(&format!("{COMMON}{client}{list}"), paths, Sink::Pieces(pieces)).await?
             }
             Self::Living(living) => {
                 living.run(&format!("{ROOM}{list}"), paths, Sink::Pieces(pieces)).await?
             }
         };
-        let answer = |reason| ReadError::Answer { of: self.name(), reason };
+        drop(reads);
         if !output.success() {
             return Err(answer(words(&output)));
         }

@@ -13,5 +13,5 @@ if command -v curl >/dev/null 2>&1; then
 		client proxy --unix-socket="$here/socket"
 	) &
 	end=$(($(date +%s) + 30))
-	until [ -S socket ] || [ "$(date +%s)" -gt "$end" ]; do sleep 0.1 2>/dev/null || sleep 1; done
+	until [ -S socket ] || [ "$(date +%s)" -gt "$end" ]; do pause 0.1; done
 fi

@@ -1,11 +1,17 @@
 //! Parses an API server's responses as a stream, so that only one object of a JSON list is in memory at a time.
 
+use super::paging::Requests;
 use bytes::Bytes;
-use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
+use serde::de::{
+    DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
+};
 use serde_json::Value;
 use std::fmt;
-use std::io::{self, BufRead as _, BufReader, ErrorKind, Read};
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
 use tokio::sync::mpsc::Receiver;
+
+/// Asks for the page with a list's `continue` token, unless that is empty.
+pub(super) type More<'a> = &'a mut dyn FnMut(&str) -> io::Result<()>;
 
 /// Takes what an API server says.
 pub(super) trait Take: Send + 'static {
@@ -19,36 +25,50 @@ pub(super) trait Take: Send + 'static {
     fn refused(&mut self, path: &str, reason: String);
 
     /// A whole answer, or a page of it.
-    fn page(&mut self, path: &str, page: &mut dyn Read) -> io::Result<()>
+    fn page(&mut self, path: &str, page: &mut dyn Read, more: More<'_>) -> io::Result<()>
     where
         Self: Sized,
     {
-        json(path, page, self)
+        json(path, page, more, self)
     }
 }
 
-/// Reads until nobody sends any more: `answer BYTES PATH` or `refused BYTES PATH` on a line, and then so many bytes.
-pub(super) fn answers<T: Take>(pieces: Receiver<Bytes>, mut taker: T) -> io::Result<T> {
+/// Sends the requests, and reads the output of `list.sh` for each.
+pub(super) fn answers<T: Take>(
+    mut requests: Requests<impl Write>,
+    pieces: Receiver<Bytes>,
+    mut taker: T,
+) -> io::Result<T> {
     let mut input = BufReader::with_capacity(64 << 10, Pieces { pieces, piece: Bytes::new() });
-    let mut line = String::new();
-    while input.read_line(&mut line)? > 0 {
-        let said = || io::Error::new(ErrorKind::InvalidData, line.trim_end().to_owned());
-        let mut words = line.trim_end().splitn(3, ' ');
+    while let Some(path) = requests.next()? {
+        let mut line = String::new();
+        input.read_line(&mut line)?;
+        let said = || {
+            io::Error::new(
+                ErrorKind::InvalidData,
+                format!("no answer for {path}: {}", line.trim_end()),
+            )
+        };
+        let mut words = line.split_whitespace();
         let (word, bytes) = (words.next(), words.next().and_then(|bytes| bytes.parse().ok()));
-        let (path, bytes) = words.next().zip(bytes).ok_or_else(said)?;
-        let mut page = (&mut input).take(bytes);
+        let mut page = (&mut input).take(bytes.ok_or_else(said)?);
+        if let Some(Ok(seconds)) = words.next().map(str::parse) {
+            requests.took(seconds);
+        }
         if word == Some("answer") {
-            taker.page(path, &mut page)?;
+            taker.page(&path, &mut page, &mut |token| requests.continue_at(token))?;
         } else {
             let mut reason = Vec::new();
             page.read_to_end(&mut reason)?;
-            taker.refused(path, String::from_utf8_lossy(&reason).trim_end().replace('\n', " "));
+            let (status, text) =
+                (serde_json::from_slice::<Value>(&reason), String::from_utf8_lossy(&reason));
+            let message = status.as_ref().ok().and_then(|it| it["message"].as_str());
+            taker.refused(&path, message.unwrap_or(&text).trim_end().replace('\n', " "));
         }
         io::copy(&mut page, &mut io::sink())?;
         if page.limit() > 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
-        line.clear();
     }
     Ok(taker)
 }
@@ -70,13 +90,20 @@ impl Read for Pieces {
 }
 
 /// Hands every element of a JSON list to the taker.
-pub(super) fn json<T: Take>(path: &str, page: &mut dyn Read, taker: &mut T) -> io::Result<()> {
+pub(super) fn json<T: Take>(
+    path: &str,
+    page: &mut dyn Read,
+    more: More<'_>,
+    taker: &mut T,
+) -> io::Result<()> {
     let mut input = serde_json::Deserializer::from_reader(BufReader::new(page));
-    DeserializeSeed::deserialize(Document { path, taker }, &mut input).map_err(io::Error::from)
+    DeserializeSeed::deserialize(Document { path, more, taker }, &mut input)
+        .map_err(io::Error::from)
 }
 
 struct Document<'a, T> {
     path: &'a str,
+    more: More<'a>,
     taker: &'a mut T,
 }
 
@@ -99,6 +126,10 @@ impl<'de, T: Take> Visitor<'de> for Document<'_, T> {
         while let Some(key) = map.next_key::<String>()? {
             match key.as_str() {
                 "items" | "resources" | "groups" => map.next_value_seed(Items(&mut self))?,
+                "metadata" => {
+                    let token = map.next_value::<Value>()?["continue"].take();
+                    (self.more)(token.as_str().unwrap_or_default()).map_err(A::Error::custom)?;
+                }
                 _ => {
                     map.next_value::<IgnoredAny>()?;
                 }
@@ -156,30 +187,37 @@ mod tests {
         }
     }
 
+    /// Returns what is heard for `/a?limit=500` and `/b`, and then the requests.
     fn heard(pieces: &[&'static str]) -> io::Result<Vec<String>> {
         let (sender, receiver) = channel(8);
         for piece in pieces {
             sender.try_send(Bytes::from_static(piece.as_bytes())).unwrap();
         }
         drop(sender);
-        answers(receiver, Heard::default()).map(|heard| heard.0)
+        let mut sent = Vec::new();
+        let requests = Requests::new(&mut sent, &["/a?limit=500", "/b"].map(str::to_owned));
+        let heard = answers(requests, receiver, Heard::default())?.0;
+        Ok([heard, vec![String::from_utf8(sent).unwrap()]].concat())
     }
 
     #[test]
-    fn answers_may_be_cut_anywhere_between_pieces() {
+    fn a_list_is_continued_and_may_be_cut_anywhere_between_pieces() {
         let pieces = [
-            "answer 26 /a\n{\"kind\":\"L\",\"items\":[1,",
-            "2]}answer 13 /a\n{\"items\":[3]}refu",
-            "sed 3 /b\nno\nanswer 14 /b\n{\"items\":null}",
+            "answer 44 0.2\n{\"metadata\":{\"continue\":\"t1\"},\"items\":[1,",
+            "2]}refused 17 0.1\n{\"message\":\"no\"}\nans",
+            "wer 42 4.0\n{\"items\":[3],\"metadata\":{\"continue\":\"t2\"}}answer 14 unknown\n{\"items\":null}",
         ];
-        assert_eq!(heard(&pieces).unwrap(), ["/a 1", "/a 2", "/a 3", "/b refused: no"]);
-        assert_eq!(heard(&[]).unwrap(), Vec::<String>::new());
+        let sent = "/a?limit=500\n/b\n/a?limit=1000&continue=t1\n/a?limit=500&continue=t2\n";
+        let expected =
+            ["/a?limit=500 1", "/a?limit=500 2", "/b refused: no", "/a?limit=500 3", sent];
+        assert_eq!(heard(&pieces).unwrap(), expected);
     }
 
     #[test]
     fn what_ends_early_is_an_error() {
-        assert!(heard(&["answer 13 /a\n{\"items\":[1,"]).is_err());
-        assert!(heard(&["answer 99 /a\n{\"items\":[]}"]).is_err());
+        assert!(heard(&["answer 13 1\n{\"items\":[1,"]).is_err());
+        assert!(heard(&["answer 99 1\n{\"items\":[]}"]).is_err());
+        assert!(heard(&["answer 12 1\n{\"items\":[]}"]).is_err());
         assert!(heard(&["Error from server\n"]).is_err());
     }
 }

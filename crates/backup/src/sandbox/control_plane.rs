@@ -1,5 +1,6 @@
 //! Opens a snapshot or a backup in a sandbox API server on a control plane.
 
+use super::api_server::saved_keys;
 use super::{Material, Twin, TwinError};
 use crate::console::{Console, fetch};
 use crate::{
@@ -12,7 +13,8 @@ use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::paths::EtcdPaths;
 use rrecover_state::wanted::OpenedBackup;
 use std::path::{Path, PathBuf};
-use tokio::io::{AsyncWriteExt as _, DuplexStream, duplex};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
+use zeroize::Zeroizing;
 
 /// What may wait between the store and the host.
 const AHEAD: usize = 1 << 20;
@@ -157,23 +159,19 @@ impl ControlPlane {
         snapshot: &Path,
         host_keys: bool,
     ) -> Result<Twin, Failure> {
-        let size = |path: &Path| std::fs::metadata(path).map(|file| file.len());
-        let unreadable = |path: &Path, error: &std::io::Error| {
+        let unreadable = |path: &Path, error: std::io::Error| {
             Failure::new(Kind::Usage, format!("cannot read `{}`: {error}", path.display()))
         };
-        let sized = |path| size(path).map_err(|error| unreadable(path, &error));
-        let size = files.map_or(Ok(0), sized)?;
-        let material = Material { files: size, snapshot: sized(snapshot)?, host_keys };
+        let read =
+            |path| std::fs::read(path).map(Zeroizing::new).map_err(|it| unreadable(path, it));
+        let files = files.map(read).transpose()?;
+        let mut file =
+            tokio::fs::File::open(snapshot).await.map_err(|it| unreadable(snapshot, it))?;
+        let bytes = file.metadata().await.map_err(|it| unreadable(snapshot, it))?.len();
         let fill = async |into: &mut DuplexStream| {
-            for path in files.into_iter().chain([snapshot]) {
-                let mut file =
-                    tokio::fs::File::open(path).await.map_err(|error| unreadable(path, &error))?;
-                let copied = tokio::io::copy(&mut file, into).await;
-                copied.map_err(|error| unreadable(path, &error))?;
-            }
-            Ok(())
+            tokio::io::copy(&mut file, into).await.map(drop).map_err(|it| unreadable(snapshot, it))
         };
-        self.start(borrowed, material, fill).await
+        self.start(borrowed, (files, host_keys), bytes, fill).await
     }
 
     /// Opens a backup. One without keys is opened with those of the host, unless it has to do without.
@@ -191,17 +189,16 @@ impl ControlPlane {
             .find(|it| !it.is_sqlite())
             .ok_or_else(|| without_etcd(&manifest.id))?;
         let files: Vec<&Part> = of(Content::Files).collect();
-        let files = self.of_plane(&files, |part| &part.host).copied();
-        let size = files.map_or(0, |part| part.bytes);
-        let material = Material { files: size, snapshot: snapshot.bytes, host_keys };
+        let mut archive = None;
+        if let Some(part) = self.of_plane(&files, |part| &part.host) {
+            let into = &mut **archive.insert(Zeroizing::new(Vec::new()));
+            fetch(backup, part, identities, into, console).await?;
+        }
         let fill = async |into: &mut DuplexStream| {
-            for part in files.into_iter().chain([snapshot]) {
-                fetch(backup, part, identities, into, console).await?;
-            }
-            Ok(())
+            Ok(fetch(backup, snapshot, identities, into, console).await?)
         };
         let saved = async || BorrowedEtcd::from_stored(backup, identities, console).await;
-        self.start(self.borrow(saved).await?, material, fill).await
+        self.start(self.borrow(saved).await?, (archive, host_keys), snapshot.bytes, fill).await
     }
 
     /// Gets etcd's binaries if this host has none: from an etcd host, or else from the backup with `saved`.
@@ -226,12 +223,20 @@ impl ControlPlane {
         all.iter().find(|one| self.planes.contains(host(one)))
     }
 
+    /// Starts a sandbox on the `bytes` of a snapshot, with the keys in a control plane's archive of `files`.
     async fn start(
         &self,
         borrowed: Option<BorrowedEtcd>,
-        material: Material,
+        (files, host_keys): (Option<Zeroizing<Vec<u8>>>, bool),
+        bytes: u64,
         fill: impl AsyncFnOnce(&mut DuplexStream) -> Result<(), Failure>,
     ) -> Result<Twin, Failure> {
+        let saved = files.as_ref().map(|it| saved_keys(it)).transpose().map_err(|error| {
+            Failure::new(Kind::Usage, format!("cannot read the files in the backup: {error}"))
+        })?;
+        let keys = saved.as_ref().and_then(|it| it.as_deref().ok()).map_or(&[][..], |it| it);
+        let host_keys = host_keys && files.is_none();
+        let material = Material { keys: keys.len() as u64, snapshot: bytes, host_keys };
         let (mut into, from) = duplex(AHEAD);
         let filling = async {
             let filled = fill(&mut into).await;
@@ -244,12 +249,14 @@ impl ControlPlane {
             (&self.etcd, &self.kube),
             borrowed.as_ref(),
             material,
-            from,
+            keys.chain(from),
         );
-        match tokio::join!(filling, opening) {
-            (Err(failure), Ok(_) | Err(TwinError::Cut(_))) => Err(failure),
-            (_, twin) => Ok(twin?),
-        }
+        let mut twin = match tokio::join!(filling, opening) {
+            (Err(failure), Ok(_) | Err(TwinError::Cut(_))) => return Err(failure),
+            (_, twin) => twin?,
+        };
+        twin.lacks = saved.and_then(Result::err);
+        Ok(twin)
     }
 }
 

@@ -8,8 +8,5 @@
 HOME=/mnt TMPDIR=/mnt KUBECONFIG=/mnt/kubeconfig KUBERC=off
 export HOME TMPDIR KUBECONFIG KUBERC
 # A distribution may define `kubectl` in client.sh. Another process may have its number by now.
-[ -e "/proc/$process/root/mnt/kubeconfig" ] || {
-	echo 'the sandbox has stopped' >&2
-	exit 1
-}
+[ -e "/proc/$process/root/mnt/kubeconfig" ] || fail 'the sandbox has stopped'
 exec nsenter --target "$process" --mount --net --ipc --pid sh -c "cd /mnt || exit; [ ! -e client.sh ] || . ./client.sh; $inside"

@@ -4,6 +4,7 @@
 //! network, no controllers, and its files in memory. rrecover sends a heartbeat every second. If the heartbeats stop
 //! or any process is killed, the sandbox exits, and the kernel frees all its resources.
 
+mod api_server;
 mod control_plane;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
@@ -15,6 +16,7 @@ use super::{BorrowedEtcd, Host};
 use bytes::{Bytes, BytesMut};
 use rrecover_base::redact::Secret;
 use rrecover_clients::SCRATCH_ETCD;
+use rrecover_probe::parts::Inspector;
 use rrecover_probe::relay::Piped;
 use rrecover_probe::{LookError, server_with_tokens};
 use rrecover_shell::{CA, IMAGE, PREAMBLE, variables};
@@ -22,7 +24,7 @@ use rrecover_ssh::files::words;
 use rrecover_ssh::{Command, Input, Output, Sink, TransportError};
 use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::kube::paths::KubePaths;
-use rrecover_state::layout::{KubeLayout, Layout};
+use rrecover_state::layout::Layout;
 use rrecover_state::paths::EtcdPaths;
 use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
@@ -48,11 +50,11 @@ const PIECE: usize = 64 << 10;
 /// What a sandbox is made of, in the order in which it is sent; sizes in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Material {
-    /// A `tar` of the files of a control plane, which has the keys of what is encrypted; 0 without one.
-    pub files: u64,
+    /// The encryption configuration that was saved with the snapshot; 0 without one.
+    pub keys: u64,
     /// The snapshot.
     pub snapshot: u64,
-    /// Without such files: whether the host's own keys are taken.
+    /// Without one: whether the host's own keys are taken.
     pub host_keys: bool,
 }
 
@@ -83,7 +85,7 @@ pub struct Twin {
     preamble: String,
     /// Its first process, as the host counts it.
     process: String,
-    /// The keys that the API server had and the files that came don't have.
+    /// The path of the API server's encryption configuration, if the backup lacks it.
     pub lacks: Option<String>,
     beats: JoinHandle<()>,
     running: JoinHandle<Result<Output, TransportError>>,
@@ -114,8 +116,13 @@ impl Twin {
             }
             None => (0, Box::new(tokio::io::empty())),
         };
-        let script = script(name, (etcd, of_etcd), layout, (etcd_bytes, material));
-        let length = etcd_bytes + material.files + material.snapshot;
+        let read = |it: &Inspector<'_>| api_server::of_host(it, &layout, material.host_keys);
+        let server = host.inspect(&layout, "sandbox", read).await;
+        let server = server.map_err(|reason| TwinError::Host { host: name.to_owned(), reason })?;
+        let start =
+            rrecover_shell::for_etcd(&Layout { kubernetes: Some(layout), ..of_etcd }, etcd, name);
+        let script = [&start, &server, &settings(etcd_bytes, material, ""), HOST, START].concat();
+        let length = etcd_bytes + material.keys + material.snapshot;
         Self::start(host, (preamble, script), length, binaries.chain(from)).await
     }
 
@@ -127,7 +134,7 @@ impl Twin {
         bytes: u64,
         from: impl AsyncRead + Unpin,
     ) -> Result<Self, TwinError> {
-        let material = Material { files: 0, snapshot: bytes, host_keys: false };
+        let material = Material { keys: 0, snapshot: bytes, host_keys: false };
         let found = server_with_tokens(&*host.connection, host.run_as.clone(), unit).await;
         let failed = |error: LookError| TwinError::Host {
             host: host.connection.host().to_owned(),
@@ -177,15 +184,9 @@ impl Twin {
         while let Some(piece) = said.recv().await {
             text.push_str(&String::from_utf8_lossy(&piece));
             let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
-            for line in whole.lines() {
-                match line.split_once(' ') {
-                    Some(("lacks", path)) => self.lacks = Some(path.to_owned()),
-                    Some(("ready", process)) => {
-                        process.clone_into(&mut self.process);
-                        return Ok(());
-                    }
-                    _ => {}
-                }
+            if let Some(process) = whole.lines().find_map(|it| it.strip_prefix("ready ")) {
+                process.clone_into(&mut self.process);
+                return Ok(());
             }
         }
         let host = self.host.connection.host().to_owned();
@@ -234,26 +235,6 @@ impl Drop for Twin {
     }
 }
 
-fn script(
-    host: &str,
-    (etcd, layout): (&EtcdPaths, Layout),
-    kube: Box<KubeLayout>,
-    (etcd_bytes, material): (u64, Material),
-) -> String {
-    let server = kube.pod("kube-apiserver").cloned().unwrap_or_default();
-    let flags = server.flags.iter().flat_map(|(name, value)| ["--", name, "=", value, "\n"]);
-    let of_pod = [
-        ("written", flags.collect()),
-        ("server_image", server.image.clone()),
-        ("server_version", server.version().unwrap_or_default().to_owned()),
-    ];
-    rrecover_shell::for_etcd(&Layout { kubernetes: Some(kube), ..layout }, etcd, host)
-        + &variables(&of_pod)
-        + &settings(etcd_bytes, material, "")
-        + HOST
-        + START
-}
-
 /// Returns the variables of `start.sh`. `own` is a distribution's script that replaces etcd and the API server.
 fn settings(etcd_bytes: u64, material: Material, own: &str) -> String {
     variables(&[
@@ -263,9 +244,8 @@ fn settings(etcd_bytes: u64, material: Material, own: &str) -> String {
         ("etcd_port", defaults::ETCD_CLIENT_PORT.to_string()),
         ("server_port", defaults::API_PORT.to_string()),
         ("etcd_bytes", etcd_bytes.to_string()),
-        ("files_bytes", material.files.to_string()),
+        ("keys_bytes", material.keys.to_string()),
         ("bytes", material.snapshot.to_string()),
-        ("host_keys", if material.host_keys { "yes" } else { "no" }.to_owned()),
         ("lifetime", LIFETIME.as_secs().to_string()),
         ("sealed", [PREAMBLE, CA, IMAGE, SCRATCH_ETCD, own, SEALED].concat()),
     ])

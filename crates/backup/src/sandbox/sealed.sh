@@ -2,9 +2,9 @@
 # Runs the sandbox, as the first process of its namespaces. When this script exits for any reason, the kernel kills all
 # other processes in them and discards their mounts. start.sh sets the variables. Follows scratch_etcd.sh and image.sh.
 #
-# Prints `lacks FILE` if the received files lack the encryption keys, and `ready PROCESS` when the API server answers.
+# Prints `ready PROCESS` when the API server answers.
 # After the snapshot, each byte on standard input is a heartbeat of the client.
-: inputs "${bytes-} ${disk-} ${files_bytes-} ${keys-} ${lifetime-} ${manifest_dir-} ${program-} ${room-} ${same-}"
+: inputs "${bytes-} ${disk-} ${keys-} ${keys_bytes-} ${lifetime-} ${program-} ${room-} ${same-}"
 : inputs "${etcd_bytes-} ${etcd_pid-} ${etcd_port-} ${in_images-} ${root_flags-} ${server_port-}"
 : outputs "${extra_url-} ${scratch-} ${seconds-}"
 
@@ -39,36 +39,16 @@ prepend_path /mnt/bin
 [ "$etcd_bytes" = 0 ] || head -c "$etcd_bytes" | { tar -C bin -xf - && cat >/dev/null; }
 # shellcheck disable=SC2034,SC2086 # copy_from_image reads them; several names
 printf '%s\n' "${in_images-}" | while read -r image_runtime image_name names; do
-	[ -z "$names" ] || copy_from_image /mnt/bin $names || { echo "cannot take $names out of the image $image_name" >&2 && exit 1; }
+	[ -z "$names" ] || copy_from_image /mnt/bin $names || fail "cannot take $names out of the image $image_name"
 done
 
-# The keys that were saved with the snapshot. Mounts and links may give the file another directory or name on the host.
-saved_keys() {
-	mkdir files
-	head -c "$files_bytes" | { tar -C files -xf - && cat >/dev/null; }
-	# The flag may be spelt in any way, and its directory may be a link that leads out of `files`.
-	manifests=$({ [ -n "$(find files -path "files$manifest_dir" -type d)" ] && cat "files$manifest_dir"/kube-apiserver.y*ml; } 2>/dev/null ||
-		find files -type f -path "*/${manifest_dir##*/}/*" ! -name '.*' -exec cat {} +)
-	path=$(printf '%s\n' "$manifests" | grep -A 1 -m 1 '^[^#]*--encryption-provider-config\([^-]\|$\)' || :)
-	path=$(printf '%s\n' "${path#*--encryption-provider-config}" | grep -o "/[^\"', ]*" | head -n 1)
-	if [ -n "$path" ]; then
-		find files -type f -exec grep -l 'kind.*EncryptionConfig' {} + >candidates || :
-		target=$(find files -type l -name "${path##*/}" -exec readlink {} + | head -n 1)
-		found=$({ grep -xF "files$path" candidates || grep -e "/${path##*/}\$" -e "/${target##*/}\$" candidates || cat candidates; } | head -n 1)
-		if [ -n "$found" ]; then cp "$found" keys.yaml; else echo "lacks $path"; fi
-	fi
-	rm -rf files
-}
-if [ "$files_bytes" != 0 ]; then
-	saved_keys
+if [ "$keys_bytes" != 0 ]; then
+	head -c "$keys_bytes" >keys.yaml
 elif [ -n "${keys-}" ]; then
 	cat "$keys" >keys.yaml
 fi
 head -c "$bytes" >snapshot.db
-[ "$(stat -c %s snapshot.db)" = "$bytes" ] || {
-	echo "the snapshot was truncated in transfer" >&2
-	exit 1
-}
+[ "$(stat -c %s snapshot.db)" = "$bytes" ] || fail "the snapshot was truncated in transfer"
 
 # Nobody else reaches these addresses: the network has no other end.
 extra_url=http://127.0.0.1:$etcd_port
@@ -123,14 +103,14 @@ serve() {
 	# A client that connects before the port is open waits a second before it retries.
 	until grep -q ":$(printf %04X "$server_port") 00000000:0000 0A " /proc/self/net/tcp; do
 		alive || return
-		sleep 0.1 2>/dev/null || sleep 1
+		pause 0.1
 	done
 	# Without the keys, or a KMS that has them, Secrets cannot be read, and all others can.
 	ready='/readyz?exclude=informer-sync&exclude=kms-providers&exclude=kms-provider-0'
 	end=$(($(date +%s) + 300))
 	until KUBECONFIG=kubeconfig kubectl --cache-dir=cache get --raw "$ready" >/dev/null 2>readyz.log; do
 		alive && [ "$(date +%s)" -lt "$end" ] || return
-		sleep 0.2 2>/dev/null || sleep 1
+		pause 0.2
 	done
 	echo "ready $process"
 	while alive; do sleep 1; done

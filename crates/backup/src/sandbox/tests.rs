@@ -55,7 +55,7 @@ async fn opens(version: &str, authentication: bool, borrows: bool) {
     }
 
     let snapshot = std::fs::read(file).unwrap();
-    let material = Material { files: 0, snapshot: snapshot.len() as u64, host_keys: false };
+    let material = Material { keys: 0, snapshot: snapshot.len() as u64, host_keys: false };
     let host = Host { connection: Arc::new(LocalConnection::new("here")), run_as: None };
     let etcd = EtcdPaths { bin_dir: bin.display().to_string(), ..EtcdPaths::default() };
     let member = EtcdPaths { bin_dir: cluster.bin.display().to_string(), ..EtcdPaths::default() };

@@ -1,6 +1,5 @@
 //! Provides shell functions for etcd's data directory and the directories that a run creates next to it.
 
-use super::{RELABEL, SYNC_DISKS};
 use rrecover_playbook::modules::{Context, ModuleError};
 use rrecover_state::status::{WORKING_DIRECTORIES, beside_data};
 use serde_json::Value;
@@ -17,7 +16,7 @@ pub fn script() -> String {
         WORKING_DIRECTORIES.map(line).concat()
     };
     format!(
-        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{RELABEL}{SYNC_DISKS}{PROCESS}{}",
+        "set_names() {{\nif [ \"$mounted\" = yes ]; then\n{}else\n{}fi\n}}\n{PROCESS}{}",
         names(true),
         names(false),
         include_str!("place.sh")

@@ -10,12 +10,6 @@
 set -eu
 umask 077
 
-# refuse REASON WAY-OUT
-refuse() {
-	printf '%s\n%s\n' "$1" "$2" >&2
-	exit 3
-}
-
 is_mount_point() {
 	while read -r _ _ _ _ point _; do
 		[ "$point" != "$1" ] || return 0
@@ -62,21 +56,12 @@ set_names
 # Everything in the data directory that is not ours, nor the file system's own.
 old_entries() {
 	for entry in "$data_dir"/* "$data_dir"/.[!.]*; do
-		[ -e "$entry" ] || [ -L "$entry" ] || continue
+		exists "$entry" || continue
 		case $mounted:${entry##*/} in
 		yes:lost+found | yes:rrecover-* | yes:new-* | yes:trial-* | yes:scratch-* | yes:undone-*) ;;
 		*) printf '%s\n' "$entry" ;;
 		esac
 	done
-}
-
-# free_bytes DIRECTORY
-free_bytes() {
-	df -Pk "$1" | {
-		read -r _
-		read -r _ _ _ kilobytes _
-		echo $((kilobytes * 1024))
-	}
 }
 
 must_be_stopped() {

@@ -17,13 +17,9 @@ use_client_certificate() {
 case $ETCDCTL_ENDPOINTS in
 https:*)
 	use_client_certificate || {
-		if [ "$deployment" = kubeadm ]; then
-			looked_for="$pod_cert_dir/{healthcheck-client,server,peer}.crt"
-		else
-			looked_for="$cert_dir/{admin,member,node}-$host.pem"
-		fi
-		echo "found no etcd client certificate: $looked_for" >&2
-		exit 1
+		looked_for="$cert_dir/{admin,member,node}-$host.pem"
+		[ "$deployment" != kubeadm ] || looked_for="$pod_cert_dir/{healthcheck-client,server,peer}.crt"
+		fail "found no etcd client certificate: $looked_for"
 	}
 	;;
 esac

@@ -1,9 +1,11 @@
-//! Describes the container images of a host, from what `look` in `images.sh` prints.
+//! Describes the container images of a host.
 
+mod listing;
 mod name;
 
 pub use name::whole;
 
+use rrecover_base::quote;
 use rrecover_ssh::Output;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -22,8 +24,8 @@ pub struct Images {
     pub used: BTreeSet<String>,
     /// The digests of images that are in `present` with a tag.
     aliases: BTreeSet<String>,
-    /// The repository and digest from which an image in `present` was pulled.
-    origins: BTreeMap<String, String>,
+    /// `REPOSITORY@DIGEST` and the labels of each image in `present` that containerd has.
+    references: BTreeMap<String, (String, Vec<String>)>,
     partial: BTreeSet<String>,
     static_pods: BTreeSet<String>,
     sandboxes: BTreeSet<String>,
@@ -43,27 +45,6 @@ pub enum Obstacle {
 }
 
 impl Images {
-    /// Parses the output of `look`.
-    pub fn read(text: &str) -> Self {
-        let lines = |word: &'static str| {
-            text.lines().filter_map(move |line| line.strip_prefix(word)?.strip_prefix(' '))
-        };
-        let names = |word| lines(word).filter(|name| !is_id(name)).map(whole).collect();
-        Self {
-            client: lines("client").collect(),
-            present: lines("image").filter(|name| !is_id(name)).map(str::to_owned).collect(),
-            used: names("used"),
-            aliases: names("alias"),
-            origins: lines("pulled")
-                .filter_map(|line| line.split_once(' '))
-                .map(|(name, origin)| (name.to_owned(), origin.to_owned()))
-                .collect(),
-            partial: names("partial"),
-            static_pods: names("static"),
-            sandboxes: names("sandbox"),
-        }
-    }
-
     /// Whether the host has the image with this fully qualified name.
     pub fn has(&self, image: &str) -> bool {
         self.spelling(image).is_some()
@@ -92,7 +73,19 @@ impl Images {
     /// Returns `REPOSITORY@DIGEST` if containerd has pulled the image with this fully qualified name. An image that was
     /// imported may be in no registry, or another one may have its name there.
     pub fn origin(&self, image: &str) -> Option<String> {
-        self.origins.get(self.spelling(image)?).cloned()
+        let (reference, _) = self.references.get(self.spelling(image)?)?;
+        // A pull also records the image under its digest, which an import does not.
+        self.references.contains_key(reference).then(|| reference.clone())
+    }
+
+    /// Returns the call of `images.sh` that gets the discarded layers of an image back. It asks for the digest, so that a
+    /// tag which has moved in the registry stays as it is here. It also repeats the labels, one of which may protect the
+    /// image from removal.
+    pub fn fetch_layers(&self, name: &str, seconds: u64) -> String {
+        let (reference, labels) = self.references.get(name).cloned().unwrap_or_default();
+        let labels: String =
+            labels.iter().flat_map(|it| [" --label ".to_owned(), quote(it)]).collect();
+        format!("from_registry {seconds} {} content fetch{labels}", quote(&reference))
     }
 
     /// Returns the runtime's own name for an image.
@@ -100,12 +93,6 @@ impl Images {
         let mut all = self.present.iter().chain(&self.aliases).map(String::as_str);
         all.clone().find(|name| *name == image).or_else(|| all.find(|name| whole(name) == image))
     }
-}
-
-/// Whether this is an image's ID, by which no pod can ask for it. containerd derives it again from an import.
-fn is_id(name: &str) -> bool {
-    let is_hex = name.len() >= 12 && name.bytes().all(|it| it.is_ascii_hexdigit());
-    is_hex || name.starts_with("sha256:") || name == "-"
 }
 
 /// Whether this entry of an archive is the archive of one image, as `save_each` in `images.sh` names them.

@@ -8,14 +8,8 @@ export KUBERC=off
 # A third of its start is garbage collection.
 export GOGC=400
 
-command -v "${kubectl%% *}" >/dev/null 2>&1 || {
-	echo "rrecover: there is no kubectl in $bin_dir, nor in PATH" >&2
-	exit 1
-}
-[ -r "$kubeconfig" ] || {
-	echo "rrecover: $kubeconfig is missing or unreadable" >&2
-	exit 1
-}
+command -v "${kubectl%% *}" >/dev/null 2>&1 || fail "rrecover: there is no kubectl in $bin_dir, nor in PATH"
+[ -r "$kubeconfig" ] || fail "rrecover: $kubeconfig is missing or unreadable"
 
 # Always use this host's API server, because admin.conf may point at a dead control plane. kubeadm's serving
 # certificate is valid for `kubernetes`, not 127.0.0.1. An unusable cache directory keeps kubectl from writing files.

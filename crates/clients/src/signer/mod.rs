@@ -11,7 +11,6 @@ pub use certificate::{Certificate, ip_address};
 pub use saved::saved_file;
 
 use indexmap::IndexMap;
-use rrecover_playbook::modules::host_script::HostScript;
 use rrecover_playbook::modules::{Context, ModuleError};
 use rrecover_shell::CA;
 use rrecover_ssh::{Input, LocalConnection};
@@ -132,7 +131,7 @@ impl<'a> Signer<'a> {
         valid_at: Option<u64>,
     ) -> Result<Option<String>, ModuleError> {
         let input = Input::Bytes(input.to_owned().into());
-        let output = HostScript::default()
+        let output = crate::common_script()
             .set("input", kind)
             .set("cas", &self.cas.join("\n"))
             .set("chain", self.chain)

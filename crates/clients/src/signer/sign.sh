@@ -12,14 +12,12 @@ umask 077
 # Else each `openssl x509` first reads all CAs of the system, which takes six times as long as its work.
 export SSL_CERT_FILE=/dev/null
 scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
+remove_at_exit "$scratch"
 cd "$scratch"
 cat >input.pem
 
-command -v openssl >/dev/null || {
-	printf '%s\n' 'cannot sign a certificate: there is no openssl on this host' 'install openssl on the host, then run again' >&2
-	exit 3
-}
+command -v openssl >/dev/null ||
+	refuse 'cannot sign a certificate: there is no openssl on this host' 'install openssl on the host, then run again'
 
 qualifies() {
 	[ -s "$1" ] || return 1
@@ -35,10 +33,8 @@ ca=$(printf '%s\n' "$cas" | while IFS= read -r file; do
 done)
 [ -n "$ca" ] || exit 0
 ca_key=$(ca_key_of "$ca")
-{ cat "$ca" && printf '\n%s' "$chain"; } | certificate_of "$ca_key" >ca.pem || {
-	echo "$ca_key is missing, or is not the key of a CA in $ca" >&2
-	exit 1
-}
+{ cat "$ca" && printf '\n%s' "$chain"; } | certificate_of "$ca_key" >ca.pem ||
+	fail "$ca_key is missing, or is not the key of a CA in $ca"
 
 set -- -in input.pem
 if [ "$input" = certificate ]; then

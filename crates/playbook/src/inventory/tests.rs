@@ -1,6 +1,6 @@
 use super::*;
-use crate::testing::write_script;
 use rrecover_base::error::Problems;
+use rrecover_testing::write_script;
 use std::path::Path;
 
 fn write(directory: &Path, name: &str, text: &str) -> String {

@@ -73,9 +73,7 @@ with_proxy() {
 }
 # `ca` and `certificate` are the descriptors 5 and 6. The input is the key that the file `key_in` embeds.
 with_identity() {
-	if [ -z "$key_in" ]; then "$@"; else
-		sed -n 's/.*client-key-data[^A-Za-z0-9]*\([A-Za-z0-9+/=]*\).*/\1/p' "$key_in" | base64 -d | "$@"
-	fi 5<<-CA 6<<-END
+	if [ -z "$key_in" ]; then "$@"; else embedded client-key "$key_in" | "$@"; fi 5<<-CA 6<<-END
 		$ca
 	CA
 		$certificate

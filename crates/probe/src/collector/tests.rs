@@ -2,8 +2,8 @@
 
 use super::{Answers, Asked, Collector, Log, Run, all};
 use crate::{LookError, ProbeLimits};
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_ssh::{Connection, LocalConnection};
+use rrecover_testing::fake::FakeConnection;
 use std::cell::Cell;
 use std::time::Duration;
 

@@ -3,10 +3,10 @@
 use crate::ProbeLimits;
 use crate::collector::Collector;
 use crate::host::Look;
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_state::layout::Installation;
 use rrecover_state::paths::{Deployment, EtcdPaths};
 use rrecover_state::status::{DataContent, EtcdHost, LogSign, Unit};
+use rrecover_testing::fake::FakeConnection;
 use rrecover_testing::virtual_host::VirtualHost;
 use serde_json::json;
 

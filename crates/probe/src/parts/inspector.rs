@@ -100,10 +100,16 @@ impl<'a> Inspector<'a> {
 
     /// Whether a file has text, and no binary data.
     pub(super) fn has_text(&self, path: &str) -> bool {
-        self.get(self.host.contains(&["-I", "."], path))
+        self.contains(&["-I", "."], path)
     }
 
-    pub(crate) fn unit(&self, name: &str) -> Properties<'a> {
+    /// Whether `grep` with these arguments finds a line in a file. The line stays on the host.
+    pub fn contains(&self, arguments: &[&str], path: &str) -> bool {
+        self.get(self.host.contains(arguments, path))
+    }
+
+    /// Returns the properties of a systemd unit.
+    pub fn unit(&self, name: &str) -> Properties<'a> {
         self.get(self.host.unit(name))
     }
 
@@ -114,16 +120,31 @@ impl<'a> Inspector<'a> {
 
     /// Whether a process has this name.
     pub fn runs(&self, name: &str) -> bool {
-        self.get(processes::names(self.host)).iter().any(|it| it.1 == name)
+        self.named(name).next().is_some()
+    }
+
+    /// Returns the ID and the name of each process.
+    pub(super) fn processes(&self) -> Vec<(u32, &'a str)> {
+        self.get(processes::names(self.host))
+    }
+
+    /// Returns the IDs of the processes with this name.
+    pub fn named(&self, name: &str) -> impl Iterator<Item = u32> {
+        self.processes().into_iter().filter(move |it| it.1 == name).map(|it| it.0)
+    }
+
+    /// Returns the arguments of a process.
+    pub fn arguments(&self, pid: u32) -> Vec<String> {
+        self.get(processes::command_line(self.host, pid))
     }
 
     /// Returns the path of the binary that a script would run.
-    pub(super) fn binary(&self, name: &str) -> Option<String> {
+    pub fn binary(&self, name: &str) -> Option<String> {
         self.get(binaries::find(self.host, self.layout, name))
     }
 
     /// Returns the output of a command, and whether it has succeeded. Only one that starts with `timeout` may time out.
-    pub(super) fn run(
+    pub fn run(
         &self,
         start: &str,
         arguments: impl IntoIterator<Item: Into<String>>,
@@ -163,14 +184,27 @@ impl<'a> Inspector<'a> {
     }
 
     /// Returns the target of a symbolic link; empty for another file.
-    pub(super) fn link(&self, path: &str) -> String {
+    pub fn link(&self, path: &str) -> String {
         self.lines("readlink --", [path]).concat()
+    }
+
+    /// Returns a path without links, or the path itself if its directory is missing.
+    pub fn real_path(&self, path: &str) -> String {
+        self.lines("readlink -f --", [path]).first().map_or(path, |it| it).to_owned()
+    }
+
+    /// Returns the path of each mount.
+    pub fn mount_points(&self) -> Vec<String> {
+        let points = self.lines("cut -f 5 -d", [" ", "/proc/self/mountinfo"]).iter();
+        let escapes = [(r"\040", " "), (r"\011", "\t"), (r"\012", "\n"), (r"\134", r"\")];
+        points
+            .map(|it| escapes.iter().fold(it.clone(), |it, (from, to)| it.replace(from, to)))
+            .collect()
     }
 
     /// Returns the arguments of a unit's main process.
     pub(super) fn command_line(&self, unit: &str) -> Vec<String> {
-        let pid = self.unit(unit).pid();
-        pid.map_or_default(|pid| self.get(processes::command_line(self.host, pid)))
+        self.unit(unit).pid().map_or_default(|pid| self.arguments(pid))
     }
 
     /// Returns the name and value of each flag of the running kubelet, including those that are repeated.
@@ -202,7 +236,8 @@ impl<'a> Inspector<'a> {
         self.pods().flat_map(of_pod).collect()
     }
 
-    pub(super) fn has_swap(&self) -> bool {
+    /// Whether any swap is on.
+    pub fn has_swap(&self) -> bool {
         self.text("/proc/swaps").lines().count() > 1
     }
 

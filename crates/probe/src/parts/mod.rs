@@ -8,6 +8,7 @@ mod extras;
 mod inspector;
 mod node;
 mod origins;
+mod remains;
 mod saved_files;
 mod shared_files;
 
@@ -17,6 +18,7 @@ mod tests;
 pub use comparison::Comparison;
 pub use endpoint::{HOLDER, endpoint_ports, upstreams};
 pub use inspector::{Inspector, inspect};
+pub use remains::{OWN_RULES, PINNED_LINKS, Remain};
 pub use saved_files::SavedFiles;
 
 use indexmap::IndexSet;

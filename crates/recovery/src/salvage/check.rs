@@ -110,7 +110,7 @@ impl Run {
                 host,
                 (&etcd, &kube),
                 borrowed.as_ref(),
-                Material { files: 0, snapshot: bytes, host_keys: true },
+                Material { keys: 0, snapshot: bytes, host_keys: true },
                 file,
             )
             .await

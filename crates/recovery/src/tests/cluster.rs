@@ -3,8 +3,8 @@
 //! Hosts are `node1` to `node3` with members of the same number. A task of a test's playbook says `etcd-DO WHAT`,
 //! and the cluster is then as if that had been done.
 
-use rrecover_ssh::fake::{Answer, FakeConnection};
 use rrecover_ssh::{Command, Connection, Pool, TransportError};
+use rrecover_testing::fake::{Answer, FakeConnection};
 use rrecover_testing::virtual_host::VirtualHost;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;

@@ -61,7 +61,7 @@ lead_alone() {
 			stop_scratch_etcd
 			return 1
 		fi
-		sleep 0.2 2>/dev/null || sleep 1
+		pause 0.2
 	done
 	stop_scratch_etcd
 }

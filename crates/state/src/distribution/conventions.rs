@@ -32,8 +32,6 @@ pub struct Conventions {
     pub server: Option<Server>,
     /// etcd's configuration file; without one, etcd is found by its process.
     pub env_file: Option<&'static str>,
-    /// The prefixes of the paths of manifests by which its kubelets run an etcd that has the files of a unit.
-    pub(crate) pod_dirs: &'static [&'static str],
     /// The prefixes of the paths of certificates that it issues, and that are reissued unchanged.
     pub certificates: &'static [&'static str],
     /// Its control plane's processes, each with the suffixes of the certificates that it reads only when it starts.
@@ -80,7 +78,6 @@ impl Conventions {
         deployment: None,
         server: None,
         env_file: None,
-        pod_dirs: &[],
         certificates: &[],
         read_at_start: &[],
         read_by: &[],

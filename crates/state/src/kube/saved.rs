@@ -72,8 +72,12 @@ impl HostArchive {
 
     /// Whether `path` exists on a host that has only this archive.
     pub fn has(&self, path: &str) -> bool {
+        self.real_path(path).is_some_and(|path| self.entries.contains_key(&path))
+    }
+
+    /// Returns a path without the archive's links; `None` if they form a loop.
+    pub fn real_path(&self, path: &str) -> Option<PathBuf> {
         self.resolve(Path::new(path), MOST_LINKS)
-            .is_some_and(|path| self.entries.contains_key(&path))
     }
 
     /// Follows up to so many of the archive's `links`.

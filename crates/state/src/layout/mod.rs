@@ -9,7 +9,7 @@ mod installation;
 
 pub use super::directory::parent;
 pub use super::kube::layout::{KubeLayout, Located, Origin, Sources, documents, unit_variables};
-pub use configuration::{Configuration, variable_of_flag};
+pub use configuration::{Configuration, start_command, variable_of_flag};
 pub use facts::{Facts, File, UnitFacts};
 pub use installation::{Installation, KEPT_BINARIES, STOPPED_MANIFEST};
 

@@ -6,16 +6,16 @@
 : inputs "${limit-} ${server-} ${server_name-} ${trusted-} ${verify-}"
 
 ca=$(mktemp) || exit
-trap 'rm -f "$ca"' EXIT
+remove_at_exit "$ca"
 printf '%s\n' "$trusted" >"$ca"
 end=$(($(date +%s) + limit))
 until said=$(timeout 10 openssl s_client -connect "$server" -CAfile "$ca" -no-CApath -partial_chain -verify_return_error \
 	"-verify_$verify" "$server_name" 2>&1 </dev/null); do
 	if [ "$(date +%s)" -ge "$end" ]; then
 		reason=$(printf '%s\n' "$said" | sed -n 's/^verify error:num=[0-9]*://p; s/.*\(Connection refused\|No route to host\|Name or service not known\).*/\1/p')
-		echo "the cluster's API does not answer at $server (${reason:-no TLS handshake}), so no kubeconfig was changed" | tr '\n' ' ' >&2
-		printf '\n%s\n' "check the address, its load balancer and the firewall, then run the same command again" >&2
-		exit 3
+		reason=$(printf %s "${reason:-no TLS handshake}" | tr '\n' ' ')
+		refuse "the cluster's API does not answer at $server ($reason), so no kubeconfig was changed" \
+			"check the address, its load balancer and the firewall, then run the same command again"
 	fi
 	sleep 2
 done

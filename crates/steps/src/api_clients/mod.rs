@@ -4,12 +4,19 @@ use super::args::{whole_number, wrong};
 use super::host_script::run_directory;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
+use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{inspect, kube_layout, script_of};
-use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_clients::kubectl::quoted;
+use rrecover_probe::parts::Inspector;
 use rrecover_probe::try_as_kubelet;
+use rrecover_shell::substitution;
+use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::edge::Stage;
+use rrecover_state::kube::kubeconfig;
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::url::host_of;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 pub(super) struct ApiClients;
@@ -45,23 +52,20 @@ impl Module for ApiClients {
                 format!("and each of `gone` must be HOST:PORT, not `{other}`"),
             ));
         }
-        let pattern = gone
-            .iter()
-            .filter(|it| **it != server)
-            .map(|it| it.replace('[', r"\[").replace('.', r"\."));
+        let gone = Vec::from_iter(gone.iter().filter(|it| **it != server).map(String::as_str));
         let layout = kube_layout(context, args).await?;
         let reverts = args.text("state")?.is_some_and(|it| it == "reverted");
         if args.boolean("verify", true)? && !context.check && !reverts {
             let limit = whole_number(args, "deadline")?.unwrap_or(DEADLINE);
             must_answer(context, &layout, &server, limit).await?;
         }
+        let change = (!reverts).then_some((&*gone, &*server));
+        let calls = inspect(context, &layout, None, |host| calls(host, &layout, change)).await?;
         let script = script_of(&layout)
-            .set("reverts", if reverts { "yes" } else { "" })
-            .set("server", &server)
-            .set("gone", &pattern.collect::<Vec<_>>().join("|"))
             .set("check", if context.check { "yes" } else { "no" })
-            .set("directory", &run_directory(context, args)?);
-        let script = script.then(RELABEL).then(include_str!("repoint.sh"));
+            .set("directory", &run_directory(context, args)?)
+            .then(include_str!("repoint.sh"))
+            .then(&calls);
         let output = script.run(context, "updating kubeconfigs", "sed").await?.stdout_text();
         let files: Vec<&str> = output.lines().collect();
         let verb = if context.check { "would point" } else { "pointed" };
@@ -72,6 +76,33 @@ impl Module for ApiClients {
         };
         Ok(outcome.with("files", files))
     }
+}
+
+/// Returns the calls of `repoint.sh` that replace the servers that are gone with another; without a `change`, those
+/// that put the old files back.
+fn calls(host: &Inspector<'_>, layout: &KubeLayout, change: Option<(&[&str], &str)>) -> String {
+    let (kubelet, mut seen) = (host.real_path(&layout.kubelet_kubeconfig), BTreeSet::new());
+    let paths = host.passing("-f", &format!("{}/*.conf", layout.config_dir)).into_iter();
+    let call = |path: &str| {
+        let (file, text) = (host.real_path(path), host.public_text(path)?);
+        let restart = match file_name(path) {
+            _ if file == kubelet => "systemctl restart kubelet",
+            "controller-manager.conf" => "pkill -x kube-controller || :",
+            "scheduler.conf" => "pkill -x kube-scheduler || :",
+            _ => ":",
+        };
+        let words = quoted(&[path, &file, restart]);
+        seen.insert(file).then_some(())?;
+        let Some((gone, server)) = change else { return Some(format!("revert {words}\n")) };
+        let edit = |line: &str| {
+            let url = kubeconfig::values(line, "server").pop()?;
+            let old = url.strip_prefix("https://")?.trim_end_matches('/');
+            gone.contains(&old).then(|| substitution(line, &line.replacen(old, server, 1)))
+        };
+        let script: String = text.lines().filter_map(edit).collect();
+        (!script.is_empty()).then(|| format!("point {words} {}\n", quote(&script)))
+    };
+    paths.chain([&*layout.kubelet_kubeconfig, "/root/.kube/config"]).filter_map(call).collect()
 }
 
 /// Waits up to `limit` seconds until `server` answers with the cluster's certificate. Refuses if the kubelet's proxy

@@ -2,7 +2,6 @@
 
 use super::Host;
 use crate::{ModuleError, Outcome};
-use rrecover_clients::RELABEL;
 use rrecover_clients::signer::{Certificate, PEM, Signer};
 use rrecover_ssh::Input;
 use rrecover_state::url::host_of;
@@ -14,8 +13,7 @@ mkdir -p "$directory/endpoint" && cd "$directory/endpoint"
 file=$(readlink -f "$file")
 [ -e "${file##*/}" ] || cp -p "$file" .
 cat >certificate.new
-cp -p "$file" "$file.new" && with_certificate certificate.new "$file" >"$file.new" && mv "$file.new" "$file"
-relabel "$file"
+rewrite "$file" with_certificate certificate.new "$file"
 rm certificate.new"#;
 
 impl Host<'_> {
@@ -43,7 +41,7 @@ impl Host<'_> {
                 reason: format!("{path} on `{host}` is not valid for {name}, and the key of its CA is not on that host"),
                 hint: format!("have it reissued with the name {name}, then run the same command again"),
             })?;
-            let (replace, what) = (script.then(RELABEL).then(REPLACE), format!("replacing {path}"));
+            let (replace, what) = (script.then(REPLACE), format!("replacing {path}"));
             replace.run_with(self.context, &what, "mv", Input::Bytes(new.into())).await?;
         }
         Ok(self.outcome(["reissue", "reissued"], &[format!("{path} for {name}")]))

@@ -2,9 +2,9 @@
 
 use super::upstreams::{Proxy, Server};
 use super::{Args, Context, ModuleError, Outcome, Pod, whole_number};
-use crate::host_script::{HostScript, given};
+use crate::host_script::given;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
+use rrecover_clients::common_script;
 use rrecover_clients::kube_layout::kube_layout;
 use rrecover_clients::templates::{API_PROXY, HAPROXY, HostFile, NGINX};
 use rrecover_ssh::Input;
@@ -152,7 +152,7 @@ async fn create(
 
 /// Writes a file atomically, through a temporary name that starts with a dot so that the kubelet ignores it.
 async fn write(context: &Context, path: &str, text: String) -> Result<(), ModuleError> {
-    let script = HostScript::default().set("FILE", path).then(RELABEL).then(
+    let script = common_script().set("FILE", path).then(
         "set -eu\n\
          umask 022\n\
          new=${FILE%/*}/.${FILE##*/}.new\n\

@@ -14,9 +14,11 @@ use super::peer_copy::read;
 use super::static_pod::container_script;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_clients::common_script;
+use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{inspect, kube_layout};
-use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_probe::parts::Inspector;
+use rrecover_shell::substitution;
 use rrecover_ssh::Input;
 use rrecover_state::layout::KubeLayout;
 use serde_json::Value;
@@ -163,7 +165,7 @@ impl Pod {
     }
 
     fn script(&self) -> HostScript {
-        HostScript::default()
+        common_script()
             .set("PROCESS", self.proxy.process())
             .set("WAIT", &self.wait.to_string())
             .then(&container_script())
@@ -182,10 +184,21 @@ impl Pod {
         args: &Args,
         config: &str,
     ) -> Result<(), ModuleError> {
-        let manifest =
-            format!("{}/{}", kube_layout(context, args).await?.manifest_dir, self.proxy.pod());
-        let script = self.script().set("CONFIG", config).set("MANIFEST", &manifest);
-        let script = script.then(RELABEL).then(include_str!("checksum.sh"));
+        let layout = kube_layout(context, args).await?;
+        let edit = |host: &Inspector<'_>, end: &str| {
+            let path = format!("{}/{}.{end}", layout.manifest_dir, self.proxy.pod());
+            let (sum, text) = (host.lines("sha1sum --", [config]).concat(), host.text(&path));
+            let (new, (_, rest)) = (sum.get(..40)?, text.split_once("-cfg-checksum:")?);
+            let old = rest.trim_start_matches([' ', '"', '\'']).get(..40)?;
+            (old != new && hex::decode(old).is_ok()).then(|| (path, substitution(old, new)))
+        };
+        let read = |host: &Inspector<'_>| edit(host, "yml").or(edit(host, "yaml"));
+        let Some((path, edit)) = inspect(context, &layout, None, read).await? else {
+            return Ok(());
+        };
+        let script = self.script().set("path", &path).set("edit", &edit);
+        let script = script
+            .then(r#"old=$(mains); rewrite "$path" sed "$edit" "$path" && wait_for_new "$old""#);
         script.run(context, "updating the API proxy's manifest", "sed").await.map(drop)
     }
 

@@ -6,17 +6,26 @@
 #[cfg(test)]
 pub(crate) mod tests;
 
-use super::host_script::{HostScript, run_directory};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, ca_key};
+use super::host_script::run_directory;
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, ca_key};
 use async_trait::async_trait;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use indexmap::IndexMap;
-use rrecover_clients::RELABEL;
+use rrecover_base::quote;
 pub(crate) use rrecover_clients::signer::Certificates;
-use rrecover_clients::signer::{Certificate, PEM, Signer, listed};
+use rrecover_clients::signer::{Certificate, PEM, Signer};
+use rrecover_clients::{common_script, etcdctl};
+use rrecover_probe::collector::{self, Answers};
+use rrecover_shell::substitution;
 use rrecover_ssh::Input;
 use rrecover_state::kube::ca_key::CaKey;
+use rrecover_state::kube::kubeconfig;
 
 pub(super) struct CertificateRenewal;
+
+/// Where the administrator's kubeconfig has a copy.
+const ROOTS_KUBECONFIG: &str = "/root/.kube/config";
 
 const PARAMETERS: &[Parameter] = &[
     Parameter::required("paths"),
@@ -40,20 +49,34 @@ impl Module for CertificateRenewal {
         if context.check {
             return Ok(Outcome::changed(format!("would renew {all}")));
         }
-        let old = HostScript::default()
-            .set("paths", &paths.join("\n"))
-            .then(PEM)
-            .then(include_str!("read.sh"))
-            .run(context, "reading certificates", "cat")
-            .await?;
-        let new = signed(context, args, listed(&old.stdout_text())).await?;
-        HostScript::default()
+        let read = |host: &Answers| {
+            let texts = paths.iter().map(|it| &**it).chain([ROOTS_KUBECONFIG]);
+            collector::all(texts.map(|it| Ok(host.public_text(it)?.unwrap_or_default())))
+        };
+        let mut texts = etcdctl::read(context, args, "certificates", read).await?;
+        let of_root = texts.pop().unwrap_or_default();
+        let pem = |text: &String| {
+            let decoded = |data| String::from_utf8(STANDARD.decode(data).unwrap_or_default());
+            embedded(text).map_or_else(|| text.clone(), |it| decoded(it).unwrap_or_default())
+        };
+        let old: IndexMap<_, _> = paths.iter().zip(&texts).collect();
+        let new =
+            signed(context, args, old.iter().map(|it| ((*it.0).clone(), pem(it.1))).collect());
+        let new = new.await?;
+        let calls = old
+            .iter()
+            .zip(new.values())
+            .map(|((path, text), new)| calls(path, text, new, &of_root));
+        common_script()
             .set("directory", &run_directory(context, args)?)
-            .then(RELABEL)
-            .then(SYNC_DISKS)
             .then(PEM)
             .then(include_str!("place.sh"))
-            .run_with(context, "installing certificates", "mv", written(&new))
+            .run_with(
+                context,
+                "installing certificates",
+                "mv",
+                Input::Bytes(calls.collect::<String>().into()),
+            )
             .await?;
         Ok(Outcome::changed(format!("renewed {all}")))
     }
@@ -100,7 +123,20 @@ pub(crate) async fn signed(
     Ok(new)
 }
 
-fn written(certificates: &Certificates) -> Input {
-    let lines = certificates.iter().map(|(path, pem)| format!("file {path}\n{}\n", pem.trim_end()));
-    Input::Bytes(lines.collect::<Vec<_>>().concat().into())
+/// Returns the client certificate of a kubeconfig, in base64; `None` for the text of another file.
+fn embedded(text: &str) -> Option<&str> {
+    kubeconfig::values(text, "client-certificate-data").into_iter().next()
+}
+
+/// Returns the calls for `place.sh` that put a `new` certificate into a file with this public `text`. The rest of the
+/// file, such as a key or a CA certificate, is kept.
+fn calls(path: &str, text: &str, new: &str, of_root: &str) -> String {
+    let (path, new) = (quote(path), format!("{}\n", new.trim_end()));
+    let Some(old) = embedded(text) else {
+        return format!("printf %s {} | replace {path} with_certificate /dev/stdin\n", quote(&new));
+    };
+    let script = quote(&substitution(old, &STANDARD.encode(new)));
+    // Root's copy comes first: it is recognized by the original's old certificate.
+    let files = of_root.contains(old).then_some(ROOTS_KUBECONFIG).into_iter().chain([&*path]);
+    files.flat_map(|file| ["replace ", file, " sed ", &script, "\n"]).collect()
 }

@@ -57,7 +57,7 @@ impl Archive {
         Ok(Self { path, is_compressed, _export: shared })
     }
 
-    /// The shell command that imports the archive from its standard input.
+    /// The shell command that imports the archive from its standard input. It takes the names of the images.
     pub(super) fn load(&self) -> &'static str {
         if self.is_compressed { "gzip -d | load" } else { "load" }
     }

@@ -91,16 +91,19 @@ async fn load(context: &Context, args: &Args, archive: &str) -> Result<Outcome, 
     let reduce = move || {
         let mut copy = NamedTempFile::new()?;
         let has = |name: &str| images.has(name);
-        let has_image = missing::copy_missing(&mut File::open(from)?, &mut copy, &has)?;
-        Ok(has_image.then_some(copy))
+        let names = missing::copy_missing(&mut File::open(from)?, &mut copy, &has)?;
+        Ok((!names.is_empty()).then_some((copy, names)))
     };
     let copy = tokio::task::spawn_blocking(reduce).await.map_err(io::Error::other).flatten();
     let failed =
         |error| ModuleError::Failed(format!("cannot copy the images in `{archive}`: {error}"));
-    let Some(copy) = copy.map_err(failed)? else {
+    let Some((copy, names)) = copy.map_err(failed)? else {
         return Ok(Outcome::ok(format!("this host has all images in `{archive}`")));
     };
-    let (load, input) = (runtime.script.then("load"), Input::File(copy.path().to_owned()));
+    let (load, input) = (
+        runtime.script.then(&format!("load {}", kubectl::quoted(&names))),
+        Input::File(copy.path().to_owned()),
+    );
     load.run_with(context, "importing images", "images import", input).await?;
     Ok(Outcome::changed(format!("loaded the images in `{archive}`")))
 }

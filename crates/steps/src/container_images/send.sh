@@ -42,7 +42,7 @@ lay_out() {
 # A single image is left to the runtime's client, so that the second attempt, one by one, does not depend on this.
 send() (
 	if [ "$client" = ctr ] && [ $# -gt 1 ] && room=$(mktemp -d); then
-		trap 'rm -rf "$room"' EXIT
+		remove_at_exit "$room"
 		# shellcheck disable=SC2086 # paths without spaces
 		if cd "$room" && lay_out "$@" 2>/dev/null; then tar -cf - oci-layout index.json $files; exit; fi
 	fi

@@ -206,7 +206,7 @@ impl Supply {
 
     async fn copy(&self, to: &Context, names: &[String]) -> Result<(), ModuleError> {
         let archive = self.archive(to, names).await?;
-        let load = self.ours.script.clone().then(archive.load());
+        let load = self.ours.script.clone().then(&format!("{} {}", archive.load(), quoted(names)));
         let what = format!("importing {}", names.join(", "));
         load.run_with(to, &what, "images import", Input::File(archive.path())).await.map(drop)
     }

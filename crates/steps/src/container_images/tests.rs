@@ -2,7 +2,8 @@ use super::{Archive, Runtime, Supply};
 use crate::Outcome;
 use crate::host_script::HostScript;
 use rrecover_clients::IMAGES;
-use rrecover_clients::images::whole;
+use rrecover_clients::images::{Images, whole};
+use rrecover_shell::PREAMBLE;
 use rrecover_testing::containerd::{Containerd, Registry};
 use rrecover_testing::etcd::context;
 use serde_json::json;
@@ -40,7 +41,7 @@ impl Host {
     fn run(&self, script: &str) -> Output {
         let place = self.0.path();
         let script = format!(
-            "set -e\nbin_dir={0} manifest_dir={0} client=skopeo\n{IMAGES}\ncd {0}\n{script}",
+            "set -e\nbin_dir={0} manifest_dir={0} client=skopeo\n{PREAMBLE}{IMAGES}\ncd {0}\n{script}",
             place.display()
         );
         let mut shell = Command::new("sh");
@@ -65,10 +66,21 @@ fn images_go_from_one_cri_o_to_another() {
         "{IMAGE}{copy}/a:1\n{copy}/b:2\nprintf 'ID: x\\nRepoTags: %s\\n' localhost/a:1 localhost/b:2 >shown"
     ));
     let shown = String::from_utf8(from.run("look").stdout).unwrap();
-    assert!(shown.ends_with("\nimage localhost/a:1\nimage localhost/b:2\n"), "{shown}");
+    assert_eq!(Images::read(&shown).present, ["localhost/a:1", "localhost/b:2"]);
     from.run("save localhost/a:1 localhost/b:2 >all.tar");
-    to.run(&format!("load <{}", from.file("all.tar")));
+    to.run(&format!("load localhost/a:1 localhost/b:2 <{}", from.file("all.tar")));
     to.run("skopeo inspect containers-storage:localhost/a:1 && skopeo inspect containers-storage:localhost/b:2");
+
+    let [mut all, mut rest] =
+        [std::fs::File::open(from.file("all.tar")), std::fs::File::create(to.file("rest.tar"))]
+            .map(Result::unwrap);
+    let names =
+        super::missing::copy_missing(&mut all, &mut rest, &|it| it == "localhost/a:1").unwrap();
+    assert_eq!(names, ["localhost/b:2"]);
+    Host::new().run(&format!(
+        "load localhost/b:2 <{} && skopeo inspect containers-storage:localhost/b:2",
+        to.file("rest.tar")
+    ));
 }
 
 /// `save` is a stand-in that counts its calls.
@@ -172,10 +184,10 @@ fn an_import_moves_no_tag_that_the_host_has() {
     old.sh(&format!("save registry.test/pause:1 registry.test/app:1 >{saved}"));
     let reduce = |has: &dyn Fn(&str) -> bool| {
         let [mut from, mut to] = [&files[0], &files[1]].map(|it| it.reopen().unwrap());
-        super::missing::copy_missing(&mut from, &mut to, has).unwrap()
+        super::missing::copy_missing(&mut from, &mut to, has).unwrap().is_empty()
     };
-    assert!(!reduce(&|_| true));
-    assert!(reduce(&|name| name == "registry.test/app:1"));
+    assert!(reduce(&|_| true));
+    assert!(!reduce(&|name| name == "registry.test/app:1"));
     let listed = host
         .sh(&format!("load <{reduced} >&2; ctr -n k8s.io images list | awk '{{ print $1, $3 }}'"));
     assert!(listed.contains(&format!("app:1 {current}")) && listed.contains("pause:1"), "{listed}");
@@ -267,7 +279,7 @@ async fn cri_o_pulls_without_skopeo_and_what_has_only_a_digest() {
             let (directory, only) =
                 (host.file(""), format!("command() {{ [ \"$2\" = {installed} ]; }}"));
             format!(
-                "bin_dir={directory} runtime=crio client={client} pod_images={image}\n{IMAGES}{only}"
+                "bin_dir={directory} runtime=crio client={client} pod_images={image}\n{PREAMBLE}{IMAGES}{only}"
             )
         };
         let outcome = supply(&script(&peer, ""), &script(&host, installed), &[]).await;

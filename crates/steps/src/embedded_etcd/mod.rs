@@ -7,10 +7,13 @@
 use super::host_script::{HostScript, absolute, given, path_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_base::quote;
 use rrecover_clients::{data_dir, etcdctl};
 use rrecover_probe::server_layout;
-use rrecover_shell::{PREAMBLE, SERVER_PODS, adapt};
+use rrecover_shell::{CONTAINERS, PREAMBLE, adapt};
+use rrecover_ssh::Input;
 use rrecover_state::distribution::Distribution;
+use rrecover_state::layout::start_command;
 
 pub(super) struct EmbeddedEtcd;
 
@@ -68,6 +71,8 @@ impl Module for EmbeddedEtcd {
         }
         let server =
             server_layout(&*context.connection, context.run_as.clone(), &paths.unit).await?;
+        let starts = matches!(&*state, "joined" | "reset");
+        let command = if starts { command_of(context, &paths.unit).await? } else { String::new() };
         HostScript::default()
             .set("unit", &paths.unit)
             .set("data_dir", &data_dir)
@@ -81,13 +86,28 @@ impl Module for EmbeddedEtcd {
             .then(PREAMBLE)
             .then(&server.variables())
             .then(&adapt::server())
-            .then(SERVER_PODS)
+            .then(CONTAINERS)
             .then(data_dir::PROCESS)
             .then(START)
-            .run(context, "starting the server", &format!("systemctl start {}", paths.unit))
+            .run_with(
+                context,
+                "starting the server",
+                &format!("systemctl start {}", paths.unit),
+                Input::Bytes(command.into()),
+            )
             .await?;
         Ok(Outcome::changed(result))
     }
+}
+
+/// Returns the command of a unit as its files have it, without the drop-in that an interrupted run has left.
+async fn command_of(context: &Context, unit: &str) -> Result<String, ModuleError> {
+    let show = format!("systemctl daemon-reload; systemctl cat -- {}", quote(unit));
+    let files = context.sh(show).await?.stdout_text();
+    let files = files
+        .split("\n# /")
+        .filter(|it| !it.lines().next().is_some_and(|it| it.ends_with("/rrecover.conf")));
+    Ok(start_command(&Vec::from_iter(files).join("\n# /")).unwrap_or_default())
 }
 
 /// Returns the arguments to append to the server's command line in its systemd unit.

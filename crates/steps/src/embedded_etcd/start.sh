@@ -1,5 +1,6 @@
 # shellcheck shell=sh
-# Starts a k3s, RKE2 or k0s server once with extra arguments, which are not kept in its unit. Inputs:
+# Starts a k3s, RKE2 or k0s server once with extra arguments, which are not kept in its unit. Standard input is the
+# command of that unit, which may hold a token. Inputs:
 #   unit       the server's systemd unit
 #   data_dir   etcd's data directory
 #   kept       where to save a copy of the data, if there is data
@@ -11,18 +12,14 @@
 #   token_file the file with the join token, if any
 #   arguments  the extra arguments
 : inputs "${aside-} ${data_dir-} ${kept-} ${run-} ${snapshot-} ${state-} ${token_file-} ${unit-}"
-: inputs "${server_founds-} ${server_pods-}"
+: inputs "${server_founds-} ${server_pods-} ${server_state-}"
 
 set -eu
+begun=$(cat)
 hold=/etc/systemd/system/$unit.service.d/rrecover-hold.conf
 drop_in=/run/systemd/system/$unit.service.d/rrecover.conf
 # The server writes this file when it resets, and refuses another reset while the file exists.
 flag=${data_dir%/*}/reset-flag
-
-refuse() {
-	printf '%s\n%s\n' "$1" "$2" >&2
-	exit 3
-}
 
 forget() {
 	rm -f "$drop_in"
@@ -44,23 +41,10 @@ stop() {
 	stop_server_pods
 }
 
-# Prints the unit's ExecStart command, which may span several lines.
-command_line() {
-	systemctl cat "$unit" | awk '
-		/^ExecStart=/ { text = ""; reading = 1 }
-		reading && !/^[#;]/ {
-			reading = sub(/\\$/, "")
-			text = text " " $0
-		}
-		END { sub(/^ ExecStart=/, "", text); print text }'
-}
-
 # start SETTING...: starts the server once, with these additional unit settings
 start() {
-	begun=$(command_line)
 	[ -n "$begun" ] || refuse "systemd has no unit $unit" 'install the server, then try again'
 	mkdir -p "${drop_in%/*}"
-	# The command may hold a token.
 	(umask 077 && printf '%s\n' '[Unit]' AssertPathIsDirectory= '[Service]' "TimeoutStartSec=$seconds" "$@" \
 		ExecStart= "ExecStart=$begun $arguments" >"$drop_in")
 	systemctl daemon-reload
@@ -111,7 +95,7 @@ seconds=600
 
 case $state in
 held) hold ;;
-emptied) stop_processes server_container_processes ;;
+emptied) stop_processes container_processes "$server_state" 'k8s.io/*' ;;
 reset)
 	prepare_server
 	stop

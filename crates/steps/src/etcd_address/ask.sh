@@ -2,7 +2,6 @@
 # Defines functions that query an etcd with this host's peer certificate. Requires on_host.sh.
 : inputs "${client_ca-} ${client_certificate-} ${client_key-}"
 
-unset http_proxy https_proxy all_proxy no_proxy HTTP_PROXY HTTPS_PROXY ALL_PROXY NO_PROXY
 unset ETCDCTL_CACERT ETCDCTL_CERT ETCDCTL_KEY
 
 # Sets client_ca, client_certificate and client_key to the peer TLS files of this host's member.

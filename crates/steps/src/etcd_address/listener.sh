@@ -9,7 +9,7 @@ stop_listener() {
 	if [ -n "$pid" ] && { tr '\0' ' ' <"/proc/$pid/cmdline"; } 2>/dev/null | grep -qF -e "$scratch"; then
 		kill "$pid" 2>/dev/null
 		# etcd is slow to exit while peers are connected; `timeout` then kills it.
-		while kill -0 "$pid" 2>/dev/null; do sleep 0.05 2>/dev/null || sleep 1; done
+		while kill -0 "$pid" 2>/dev/null; do pause 0.05; done
 	fi
 	rm -rf -- "$scratch"
 }
@@ -56,6 +56,6 @@ start_listener() {
 			stop_listener
 			exit 1
 		fi
-		sleep 0.05 2>/dev/null || sleep 1
+		pause 0.05
 	done
 }

@@ -10,7 +10,7 @@ ended='the connection has ended'
 wait_for_answer() {
 	end=$(($(date +%s) + 9))
 	until grep -qsF -e "${word:-HTTP/1.}" -e "$ended" "$answer" || [ "$(date +%s)" -ge "$end" ]; do
-		sleep 0.1 2>/dev/null || sleep 1
+		pause 0.1
 	done
 }
 

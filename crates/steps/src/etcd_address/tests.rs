@@ -1,8 +1,8 @@
 use super::Proof;
 use crate::testing::task;
 use crate::{Args, Context, ModuleError, Outcome};
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_testing::etcd::{Cluster, Elsewhere, context};
+use rrecover_testing::fake::FakeConnection;
 use rrecover_testing::{free_port, newest_etcd};
 use serde_json::{Value, json};
 use std::path::Path;

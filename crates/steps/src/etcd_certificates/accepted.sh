@@ -13,17 +13,14 @@ place=${url#https://}
 new=$directory/pki/$kind-$host
 trap 'rm -f -- "$new.pem.proof"' EXIT
 cat >"$new.pem.proof"
-tries=0
-while [ "$tries" -lt 3 ]; do
+for _ in 1 2 3; do
 	answer=$(printf 'GET /version HTTP/1.0\r\n\r\n' |
 		timeout 10 openssl s_client -quiet -connect "${place%/}" \
 			-cert "$new.pem.proof" -key "$new-key.pem.new" 2>&1)
 	case $answer in *HTTP/1.[01]\ 200*) exit 0 ;; esac
 	# The signer's clock may be slightly ahead.
 	sleep 1
-	tries=$((tries + 1))
 done
 printf '%s\n' "$answer" >&2
-printf '%s\n' "etcd does not accept a certificate from the CA on $signer, so the current certificate was not replaced" \
-	"restore the CA that etcd was started with to $cert_dir on $signer, then run again" >&2
-exit 3
+refuse "etcd does not accept a certificate from the CA on $signer, so the current certificate was not replaced" \
+	"restore the CA that etcd was started with to $cert_dir on $signer, then run again"

@@ -24,7 +24,7 @@ is_named() {
 
 forget() {
 	file=$cert_dir/$1
-	[ -e "$file" ] || [ -L "$file" ] || return 0
+	exists "$file" || return 0
 	if is_named "$file" || { [ ! -L "$file" ] && is_linked_to "$file"; }; then
 		echo "kept $1"
 		return 0

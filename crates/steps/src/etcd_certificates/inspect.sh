@@ -4,12 +4,11 @@
 : inputs "${certificate-} ${check_seconds-} ${key-} ${own_ca-}"
 
 set -eu
-: "${certificate?}" "${key?}" "${own_ca?}" "${check_seconds?}"
 umask 077
 # Otherwise each `openssl x509` loads all system CAs first, which takes six times as long as its actual work.
 export SSL_CERT_FILE=/dev/null
 ca=$(mktemp)
-trap 'rm -f "$ca"' EXIT
+remove_at_exit "$ca"
 cat >"$ca"
 
 # As in etcd, the trusted CA need not be a root CA.

@@ -6,13 +6,14 @@ use super::model::Model;
 use super::names::{self, alternative_names, covers};
 use crate::args::whole_number;
 use crate::host_script::{HostScript, given, run_directory, text_or};
-use crate::{Args, Context, ModuleError, Outcome, SYNC_DISKS, ca_key};
+use crate::{Args, Context, ModuleError, Outcome, ca_key};
 use futures_util::future::{join_all, try_join_all};
 use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_base::units::RENEW_BEFORE_SECONDS;
+use rrecover_clients::common_script;
+use rrecover_clients::etcdctl;
 use rrecover_clients::signer::Signer;
-use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_shell::CA;
 use rrecover_ssh::Input;
 use rrecover_state::kube::ca_key::CaKey;
@@ -164,7 +165,7 @@ impl Issue<'_> {
         let (ca, peer) = read.split_once('\0').unwrap_or((&read, ""));
         let days = whole_number(self.args, "renew_before")?.unwrap_or_default();
         let seconds = days.saturating_mul(86_400).max(RENEW_BEFORE_SECONDS.unsigned_abs());
-        let output = HostScript::default()
+        let output = common_script()
             .set("certificate", &files.certificate)
             .set("key", &files.key)
             .set("own_ca", &files.ca)
@@ -268,8 +269,6 @@ impl Issue<'_> {
                 &self.exchange.as_ref().map_or(RENEW_BEFORE_SECONDS, |_| 0).to_string(),
             )
             .set("owner", &text_or(self.args, "owner", "etcd")?)
-            .then(RELABEL)
-            .then(SYNC_DISKS)
             .then(CA)
             .then(include_str!("place.sh"))
             .run_with(self.own.context, "installing a certificate", "mv", bytes(certificate))
@@ -283,8 +282,7 @@ impl Issue<'_> {
         let pending =
             format!("{}/requests/{}-key.pem", parent(&self.directory), self.file_name(found));
         let pending = if self.exchange.is_some() { &pending } else { "" };
-        let script =
-            HostScript::default().set("directory", &self.directory).set("pending", pending);
+        let script = common_script().set("directory", &self.directory).set("pending", pending);
         script.set("kind", found.files.kind).set("host", self.own.name())
     }
 

@@ -1,13 +1,10 @@
 # shellcheck shell=sh
 # Installs a signed certificate (standard input) and its key, after verifying that they match each other and the CA.
-# Requires ca.sh.
+# Requires ca.sh. `owned` is a directory that is given to the owner even if it already exists; it may be empty.
 : inputs "${ca-} ${check_seconds-} ${directory-} ${host-} ${kind-} ${own_ca-} ${own_certificate-} ${own_key-}"
 : inputs "${owned-} ${owner-} ${pending-}"
 
 set -eu
-: "${directory?}" "${kind?}" "${host?}" "${ca?}" "${owner?}" "${own_certificate?}" "${own_key?}" "${own_ca?}"
-# A directory to chown to the owner even if it already exists; may be empty.
-: "${owned?}"
 umask 077
 # Otherwise each `openssl x509` loads all system CAs first, which takes six times as long as its actual work.
 export SSL_CERT_FILE=/dev/null
@@ -15,18 +12,12 @@ key=$directory/pki/$kind-$host-key.pem.new
 certificate=$directory/pki/$kind-$host.pem.new
 cat >"$certificate"
 printf '%s' "$ca" >"$directory/pki/ca.pem.new"
-openssl verify -partial_chain -CAfile "$directory/pki/ca.pem.new" -untrusted "$certificate" "$certificate" >&2 || {
-	echo "the new certificate of $kind-$host is not valid on this host: check the clocks and the CA's expiry date" >&2
-	exit 1
-}
-openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null || {
-	echo "the new certificate of $kind-$host would expire within 30 days: raise certificates_duration" >&2
-	exit 1
-}
-[ "$(openssl x509 -in "$certificate" -noout -pubkey)" = "$(openssl pkey -in "$key" -pubout)" ] || {
-	echo "the certificate of $kind-$host does not match its key" >&2
-	exit 1
-}
+openssl verify -partial_chain -CAfile "$directory/pki/ca.pem.new" -untrusted "$certificate" "$certificate" >&2 ||
+	fail "the new certificate of $kind-$host is not valid on this host: check the clocks and the CA's expiry date"
+openssl x509 -in "$certificate" -noout -checkend "${check_seconds?}" >/dev/null ||
+	fail "the new certificate of $kind-$host would expire within 30 days: raise certificates_duration"
+[ "$(openssl x509 -in "$certificate" -noout -pubkey)" = "$(openssl pkey -in "$key" -pubout)" ] ||
+	fail "the certificate of $kind-$host does not match its key"
 
 id "$owner" >/dev/null 2>&1 || owner=root
 for parent in "${own_ca%/*}" "${own_certificate%/*}" "${own_key%/*}"; do
@@ -42,7 +33,7 @@ done
 
 # put NEW TARGET: saves the old TARGET, then replaces it atomically
 put() {
-	if [ -e "$2" ] || [ -L "$2" ]; then
+	if exists "$2"; then
 		[ -e "$directory/pki/${2##*/}" ] || cp -pP "$2" "$directory/pki/"
 	fi
 	cp "$1" "$2.new"

@@ -1,13 +1,10 @@
 # shellcheck shell=sh
 # Creates a private key on this host, which it never leaves, and prints the signing request.
+#   pending   where to keep the key until a later run receives its certificate; may be empty
+#   key_type  the size of an RSA key in bits, the name of a curve, or ed25519
 : inputs "${directory-} ${extensions-} ${host-} ${key_type-} ${kind-} ${pending-} ${subject-}"
 
 set -eu
-: "${directory?}" "${kind?}" "${host?}" "${subject?}" "${extensions?}"
-# Where to keep the key until a later run receives its certificate; may be empty.
-: "${pending?}"
-# The size of an RSA key in bits, the name of a curve, or ed25519.
-: "${key_type?}"
 umask 077
 mkdir -p "$directory/pki"
 chmod 0700 "${directory%/*}" "$directory" "$directory/pki"

@@ -1,9 +1,10 @@
 //! Replaces a file of etcd's configuration, and keeps the old one in the run's directory.
 
-use crate::host_script::{HostScript, run_directory};
+use crate::host_script::run_directory;
 use crate::peer_copy::{self, Seen};
 use crate::{Args, Context, ModuleError};
-use rrecover_clients::{RELABEL, file_error};
+use rrecover_clients::common_script;
+use rrecover_clients::file_error;
 use rrecover_ssh::Input;
 use rrecover_ssh::files::{self, Place};
 use rrecover_state::layout::File;
@@ -46,11 +47,10 @@ pub(crate) async fn write(
     kept: Kept,
 ) -> Result<(), ModuleError> {
     let name = path.rsplit('/').next().filter(|_| matches!(kept, Kept::ByName));
-    let output = HostScript::default()
+    let output = common_script()
         .set("directory", &run_directory(context, args)?)
         .set("file", path)
         .set("kept", name.unwrap_or_default())
-        .then(RELABEL)
         .then(KEEP)
         .run(context, "saving the old configuration", "cp -p")
         .await?

@@ -43,9 +43,6 @@ restore_into() {
 	"$tool" "$@" >&2
 	# Exit code 0 is not enough: etcdctl also returns it for an unknown subcommand.
 	for file in "$directory"/member/snap/db "$directory"/member/wal/*.wal; do
-		[ -s "$file" ] || {
-			echo "$tool did not create $file" >&2
-			exit 1
-		}
+		[ -s "$file" ] || fail "$tool did not create $file"
 	done
 }

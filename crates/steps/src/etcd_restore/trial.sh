@@ -22,8 +22,7 @@ free=$(free_bytes "$parent")
 [ "$free" -ge "$needs_free" ] || refuse \
 	"$free bytes are free next to $data_dir, $needs_free are needed" "free some space on that disk"
 
-trap 'rm -rf "$trial"' EXIT
-trap 'exit 1' HUP INT TERM
+remove_at_exit "$trial"
 tested=$(restore_inputs)
 restore_into "$trial"
 # If the run dies, the next one must still find the space that it needs.

@@ -14,14 +14,13 @@ use super::args::whole_number;
 use super::host_script::HostScript;
 use super::service::Service;
 use super::static_pod::{RESTART_PODS, container_script, restart_pods};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use futures_util::future::join;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
 use rrecover_clients::etcdctl::{self, LISTENER};
 use rrecover_probe::server_layout;
-use rrecover_shell::SERVER_PODS;
+use rrecover_shell::CONTAINERS;
 use rrecover_state::distribution::Distribution;
 use rrecover_state::layout::Layout;
 use rrecover_state::paths::Deployment;
@@ -139,8 +138,6 @@ async fn start_or_stop(
         .then("set -eu")
         .then(&container_script())
         .then(LISTENER)
-        .then(RELABEL)
-        .then(SYNC_DISKS)
         .then(SERVICE)
         .then(step)
         .run(context, &did, step)
@@ -155,7 +152,7 @@ async fn stop_server(context: &Context, args: &Args, unit: &str) -> Result<Outco
     let stop = if context.check { "" } else { "stop_server_pods" };
     let running = HostScript::default()
         .then(&server.variables())
-        .then(SERVER_PODS)
+        .then(CONTAINERS)
         .then("server_pod_processes $server_pods")
         .then(stop)
         .run(context, "stopping the server's static pods", "stop_server_pods")

@@ -55,17 +55,14 @@ take_live() {
 			refuse "etcd answers, but sent no snapshot data within $silence s" \
 				"check etcd's log and disk, then run again"
 		}
-		sleep 0.1 2>/dev/null || sleep 1
+		pause 0.1
 	done
 	wait "$saving"
 	keep_snapshot live
 }
 
 take_stopped() {
-	[ -s "$data_dir/member/snap/db" ] || {
-		echo "$data_dir/member/snap/db is missing or empty" >&2
-		exit 1
-	}
+	[ -s "$data_dir/member/snap/db" ] || fail "$data_dir/member/snap/db is missing or empty"
 	if etcd_uses_data && answers; then
 		refuse "etcd (process $user) runs and answers" "use \`source: live\`, or stop etcd first"
 	fi

@@ -7,13 +7,11 @@ server=${database%/*/*} kept=$database.rrecover-${directory##*/}
 umask 077
 trap 'exit 1' HUP INT PIPE TERM
 
-fail() { echo "$1" >&2 && exit 1; }
-
 # make_room KIBIBYTES: prepares for a new database of that size. The server also needs 16 MiB for its log.
 make_room() {
 	mkdir -p "${database%/*}"
 	rm -f "$database.new" "$database.new-wal"
-	[ "$(df -Pk "${database%/*}" | awk 'END { print $(NF - 2) }')" -gt $(($1 + 16384)) ] ||
+	[ "$(free_bytes "${database%/*}")" -gt $((($1 + 16384) * 1024)) ] ||
 		fail "${database%/*} needs $(($1 / 1024 + 17)) MiB of free space; the database and its server were not changed"
 }
 

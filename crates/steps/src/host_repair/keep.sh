@@ -6,8 +6,6 @@
 set -eu
 (umask 077 && mkdir -p "$directory")
 
-exists() { [ -e "$1" ] || [ -L "$1" ]; }
-
 is_added() { grep -qsxF -e "$1" "$directory/added"; }
 
 # in_new_directory PATH: moves a file aside that is in place of one of the directories of PATH, and lists that directory
@@ -35,7 +33,7 @@ remember() {
 
 # Puts the remembered files back, and removes those that did not exist. The kubelet ignores names that start with a dot.
 revert() {
-	[ -e "$before/paths" ] || { echo 'the repair has changed no file' >&2 && exit 1; }
+	[ -e "$before/paths" ] || fail 'the repair has changed no file'
 	while IFS= read -r path; do
 		if exists "$before/files$path"; then
 			cp -af -- "$before/files$path" "${path%/*}/.rrecover-old"

@@ -14,12 +14,11 @@ pub use content::provide_contents;
 
 use super::args::wrong;
 use super::host_script::{HostScript, absolute, run_directory};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use crate::container_images::ContainerImages;
 use crate::restore_files::RUNTIME;
 use async_trait::async_trait;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
 use rrecover_ssh::Input;
 use rrecover_state::kube::last_ran::digest;
@@ -210,8 +209,6 @@ impl Task<'_> {
         Ok(script
             .set("repair", &format!("{:.16}", digest(json!(fix).to_string())))
             .then(rrecover_shell::PREAMBLE)
-            .then(RELABEL)
-            .then(SYNC_DISKS)
             .then(include_str!("keep.sh")))
     }
 

@@ -6,7 +6,7 @@
 : inputs "${companion-} ${config_dir-} ${directory-} ${kubelet_cert_dir-} ${phase-} ${server-} ${target-}"
 
 work=$(mktemp -d "$directory/kubeadm.XXXXXX")
-trap 'rm -rf "$work"' EXIT
+remove_at_exit "$work"
 cat >"$work/config.yaml"
 
 # kubeadm keeps a certificate or kubeconfig that exists, however damaged.
@@ -21,10 +21,7 @@ if ! kubeadm init phase $phase --config "$work/config.yaml" >"$work/log" 2>&1 </
 	exit 1
 fi
 
-if [ -n "$server" ]; then
-	URL=$server awk '/^ *server: / { sub(/server: .*/, "server: "); $0 = $0 ENVIRON["URL"] } 1' "$target" >"$work/edited"
-	cat "$work/edited" >"$target"
-fi
+[ -z "$server" ] || set_server "$target" "$server"
 
 # kubeadm embeds the kubelet's first certificate, where it would never be rotated.
 if [ "$phase" = 'kubeconfig kubelet' ]; then
@@ -33,9 +30,9 @@ if [ "$phase" = 'kubeconfig kubelet' ]; then
 	new=${current%current.pem}$(date -u +%Y-%m-%d-%H-%M-%S).pem
 	keep "$current" "$new"
 	mkdir -p "${current%/*}"
-	for field in certificate key; do sed -n "s/^ *client-$field-data: *//p" "$target" | base64 -d; done >"$new"
+	{ embedded client-certificate "$target" && embedded client-key "$target"; } >"$new"
 	ln -sfn "$new" "$current"
-	sed -i -E "s#^( *client-(certificate|key))-data: .*#\1: $current#" "$target"
+	use_client_file "$target" "$current"
 	set -- "$@" "$new" "$current"
 fi
 relabel "$@"

@@ -161,12 +161,13 @@ async fn a_rollback_reverts_one_repair_and_keeps_the_one_before_it() {
 fn the_databases_of_containerd_are_moved_aside_and_back() {
     let scratch = tempfile::tempdir().unwrap();
     let script = format!(
-        "set -eu; printf '#!/bin/sh' >systemctl; chmod +x systemctl; PATH=$PWD:$PATH; sync_disks() {{ :; }}
-        {}
+        "set -eu; printf '#!/bin/sh' >systemctl; chmod +x systemctl; PATH=$PWD:$PATH;
+        {}{}
         write() {{ mkdir root/io.containerd.a; echo $1 >root/io.containerd.a/meta.db; }}
         mkdir root; write old; directory=$PWD/first; clear_runtime unit state $PWD/root
         write new; directory=$PWD/second; put_runtime_back $(cat first/runtime)
         cat root/io.containerd.a/meta.db root/rrecover-*/io.containerd.a/meta.db",
+        rrecover_shell::COMMON,
         super::RUNTIME
     );
     let mut shell = std::process::Command::new("sh");

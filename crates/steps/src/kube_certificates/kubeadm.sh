@@ -11,10 +11,7 @@ esac
 kubeadm "$@" renew all --cert-dir "$certs" >&2
 
 # Update root's kubeconfig only if it equals admin.conf apart from the client certificate and key.
-same() {
-	for one; do sed -e '/^ *client-certificate-data: /d' -e '/^ *client-key-data: /d' "$one" | cksum; done |
-		uniq | wc -l
-}
-if [ -f /root/.kube/config ] && [ "$(same "$config/admin.conf" /root/.kube/config)" -eq 1 ]; then
+if [ -f /root/.kube/config ] &&
+	[ "$(without_client "$config/admin.conf" | cksum)" = "$(without_client /root/.kube/config | cksum)" ]; then
 	cat "$config/admin.conf" >/root/.kube/config
 fi

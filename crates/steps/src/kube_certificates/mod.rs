@@ -11,10 +11,9 @@ mod tests;
 use super::args::whole_number;
 use super::host_script::{HostScript, absolute, given, run_directory};
 use super::kube_csr::Request;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS, ca_key};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter, ca_key};
 use async_trait::async_trait;
 use rrecover_base::units::RENEW_BEFORE_DAYS;
-use rrecover_clients::RELABEL;
 use rrecover_clients::etcdctl::{self, cert_dir};
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
@@ -196,7 +195,7 @@ impl Host<'_> {
         let certificate = signer.sign(&request, KUBELET_EXTENSIONS, KUBELET_DAYS).await?;
         let script = self.script.clone().set("directory", &run_directory(self.context, self.args)?);
         let input = Input::Bytes(certificate.into());
-        let script = script.then(RELABEL).then(SYNC_DISKS).then(include_str!("place.sh"));
+        let script = script.then(include_str!("place.sh"));
         let what = "installing the kubelet's certificate";
         script.run_with(self.context, what, "mv", input).await.map(drop)
     }

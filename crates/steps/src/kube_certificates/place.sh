@@ -11,20 +11,14 @@ current=$pki/kubelet-client-current.pem
 key=$directory/kubelet-key.pem
 new=$pki/kubelet-client-$(date -u +%Y-%m-%d-%H-%M-%S).pem
 { cat && cat "$key"; } >"$new"
-[ "$(openssl x509 -in "$new" -noout -pubkey)" = "$(openssl pkey -in "$new" -pubout)" ] || {
-	echo "the certificate does not match its key" >&2
-	exit 1
-}
+[ "$(openssl x509 -in "$new" -noout -pubkey)" = "$(openssl pkey -in "$new" -pubout)" ] ||
+	fail "the certificate does not match its key"
 ln -s "$new" "$current.new"
 mv -T "$current.new" "$current"
 
 # Older kubeadm versions embedded the first certificate in kubelet.conf, where it is never rotated.
 conf=$kubelet_kubeconfig
-if grep -q '^ *client-certificate-data: ' "$conf"; then
-	sed -e "s#^\( *client-certificate\)-data: .*#\1: $current#" \
-		-e "s#^\( *client-key\)-data: .*#\1: $current#" "$conf" >"$conf.new"
-	mv "$conf.new" "$conf"
-fi
+[ -z "$(embedded client-certificate "$conf")" ] || use_client_file "$conf" "$current"
 rm "$key"
 relabel "$new" "$current" "$conf"
 sync_disks "$pki" "$config"

@@ -3,8 +3,8 @@
 
 use crate::testing::task;
 use crate::{Context, ModuleError, Outcome};
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_testing::etcd::{Elsewhere, context};
+use rrecover_testing::fake::FakeConnection;
 use serde_json::{Value, json};
 use std::os::unix::fs::{PermissionsExt as _, symlink};
 use std::path::PathBuf;

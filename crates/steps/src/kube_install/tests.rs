@@ -146,8 +146,9 @@ fn dnf_installs_and_holds_the_packages_that_its_repositories_have() {
 fn a_host_with_a_read_only_usr_keeps_its_own_files() {
     let directory = tempfile::tempdir().unwrap();
     let restore = format!(
-        "work=$PWD/work check=no directory=$PWD/state/run only='' except=''\nrelabel() {{ :; }}\nsync_disks() {{ :; }}\n\
+        "work=$PWD/work check=no directory=$PWD/state/run only='' except=''\n{}\
          architecture() {{ :; }}\nneed_own_architecture() {{ :; }}\n{}",
+        rrecover_shell::COMMON,
         include_str!("../restore_files/restore.sh")
     );
     std::fs::write(directory.path().join("restore"), restore).unwrap();

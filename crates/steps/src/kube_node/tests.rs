@@ -3,8 +3,8 @@
 use crate::testing::task;
 use crate::{Context, ModuleError, Outcome};
 use rrecover_ssh::Output;
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_testing::etcd::context;
+use rrecover_testing::fake::FakeConnection;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

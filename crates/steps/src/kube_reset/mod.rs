@@ -12,31 +12,52 @@ mod identity;
 #[cfg(test)]
 #[cfg(feature = "test-hosts")]
 mod network_tests;
+mod removal;
 
 use super::args::whole_number;
 use super::host_script::{HostScript, run_directory};
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use identity::{Claim, Identity};
+use removal::texts;
 use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{inspect, kube_layout, script_of};
 use rrecover_clients::kubectl::node_name;
+use rrecover_probe::parts::{Inspector, Remain};
+use rrecover_shell::CONTAINERS;
 use rrecover_ssh::Input;
 use rrecover_state::layout::KubeLayout;
+use std::mem::discriminant;
 use std::time::Duration;
 
 pub(super) struct KubeReset;
 
 const RESET: &str = include_str!("reset.sh");
 
-/// The steps in order: stop the kubelet before its containers, and the containers before unmounting; unmount before
-/// deleting. The files that identify the node are moved last.
-const STEPS: &[&str] = &["kubelet", "containers", "mounts", "state", "network", "rules", "files"];
+/// Finds the remains of one kind.
+type Step = fn(&Inspector<'_>) -> Vec<Remain>;
+
+/// Returns the steps in order: stop the kubelet before its containers, and the containers before unmounting; unmount
+/// before deleting. The files that identify the node are moved last.
+fn steps(with_rules: bool) -> [Step; 7] {
+    [
+        |host| host.remaining_kubelet(),
+        |host| host.remaining_containers(),
+        |host| host.remaining_mounts(),
+        |host| host.remaining_state(),
+        |host| host.remaining_network(),
+        if with_rules { |host| host.remaining_rules() } else { |_| Vec::new() },
+        |host| host.remaining_files(),
+    ]
+}
+
+/// How often a step removes what has appeared in the meantime, such as the processes of removed containers.
+const ROUNDS: usize = 4;
 
 /// The timeout of one step in seconds. Each container gets a minute to stop, and several stop in parallel.
 const DEADLINE: u64 = 300;
 
-/// The maximum number of items per step that a message lists; the rest are only counted.
+/// The maximum number of remains of one kind that a message lists; the rest are only counted.
 const NAMED: usize = 3;
 
 const PARAMETERS: &[Parameter] = &[
@@ -67,21 +88,16 @@ impl Module for KubeReset {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let host = Host::read(context, args).await?;
         host.prove(args).await?;
-        let todo = host.look().await?;
+        let steps = steps(args.boolean("flush_iptables", false)?);
+        let todo = host.look(&steps).await?;
         if todo.is_empty() {
             return Ok(host.told("this host is not a node: no Kubernetes state remains", &[], &[]));
         }
         if context.check {
             return Ok(host.told(format!("would {}", summary(&todo)), &todo, &[]));
         }
-        host.reset().await
+        host.reset(&steps).await
     }
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Item {
-    step: String,
-    text: String,
 }
 
 struct Host<'a> {
@@ -107,11 +123,11 @@ impl<'a> Host<'a> {
             }
         }
         let limit = whole_number(args, "deadline")?.unwrap_or(DEADLINE);
-        let flush = args.boolean("flush_iptables", false)?;
         let script = script_of(&layout)
             .set("kept", &kept)
             .set("limit", &(limit / 3).max(1).to_string())
-            .set("flush", if flush { "yes" } else { "no" });
+            .then(CONTAINERS)
+            .then(RESET);
         let limit = Duration::from_secs(limit);
         Ok(Self { context, layout, kept, script, limit })
     }
@@ -129,23 +145,28 @@ impl<'a> Host<'a> {
         })
     }
 
-    async fn look(&self) -> Result<Vec<Item>, ModuleError> {
-        let (text, _) = self.script("look").await?;
-        Ok(text.lines().filter_map(|line| item(line.split_once('\t')?)).collect())
+    async fn look(&self, steps: &[Step]) -> Result<Vec<Remain>, ModuleError> {
+        let read = |host: &Inspector<'_>| Vec::from_iter(steps.iter().flat_map(|step| step(host)));
+        inspect(self.context, &self.layout, None, read).await
     }
 
-    async fn reset(&self) -> Result<Outcome, ModuleError> {
+    async fn reset(&self, steps: &[Step]) -> Result<Outcome, ModuleError> {
         let mut done = Vec::new();
-        for step in STEPS {
-            let (text, stderr) = self.script(&format!("step {step}")).await?;
-            let lines = |mark: &str| -> Vec<Item> {
-                let lines = text.lines().filter_map(|line| line.split_once('\t'));
-                let lines = lines.filter(|(found, _)| *found == mark);
-                lines.filter_map(|(_, text)| item((*step, text))).collect()
-            };
-            let left = lines("left");
-            let did = lines("did");
-            done.extend(did.into_iter().filter(|item| !left.contains(item)));
+        for step in steps.chunks(1) {
+            let (mut left, mut tried, mut stderr) =
+                (self.look(step).await?, Vec::new(), String::new());
+            for _ in 0..ROUNDS {
+                let new = Vec::from_iter(left.iter().filter(|it| !tried.contains(*it)).cloned());
+                if new.is_empty() {
+                    break;
+                }
+                let calls = Input::Bytes(removal::commands(&new).into());
+                stderr +=
+                    &self.script.output_with(self.context, calls, self.limit).await?.stderr_text();
+                tried.extend(new);
+                left = self.look(step).await?;
+            }
+            done.extend(tried.into_iter().filter(|it| !left.contains(it)));
             if !left.is_empty() {
                 return Ok(self.incomplete(&done, &left, &stderr));
             }
@@ -154,7 +175,7 @@ impl<'a> Host<'a> {
     }
 
     /// Builds the result of a failed reset: what was done, what is left, and the host's last error line.
-    fn incomplete(&self, done: &[Item], left: &[Item], stderr: &str) -> Outcome {
+    fn incomplete(&self, done: &[Remain], left: &[Remain], stderr: &str) -> Outcome {
         let mut msg = format!("`{}`: could not {}", self.context.connection.host(), summary(left));
         let said: Vec<&str> = stderr.lines().filter(|line| !line.trim().is_empty()).collect();
         if let Some(last) = said.last() {
@@ -171,45 +192,22 @@ impl<'a> Host<'a> {
     }
 
     /// Builds the result, which counts as changed if `done` is not empty, also in check mode.
-    fn told(&self, msg: impl Into<String>, done: &[Item], left: &[Item]) -> Outcome {
-        let texts = |items: &[Item]| items.iter().map(|it| it.text.clone()).collect::<Vec<_>>();
+    fn told(&self, msg: impl Into<String>, done: &[Remain], left: &[Remain]) -> Outcome {
         Outcome { changed: !done.is_empty(), ..Outcome::default() }
             .saying(msg)
             .with("steps", texts(done))
             .with("remains", texts(left))
             .with("kept", self.kept.clone())
     }
-
-    /// Runs `reset.sh` followed by the shell command `part`, and returns stdout and stderr.
-    async fn script(&self, part: &str) -> Result<(String, String), ModuleError> {
-        let script = self.script.clone().then(SYNC_DISKS).then(RESET).then(part);
-        let output = script.output_with(self.context, Input::Empty, self.limit).await?;
-        // The shell itself failed, so its output may be incomplete.
-        if !output.success() {
-            return Err(ModuleError::Command {
-                what: "resetting the node".to_owned(),
-                command: part.to_owned(),
-                rc: output.rc,
-                stderr: output.stderr_text(),
-            });
-        }
-        Ok((output.stdout_text(), output.stderr_text()))
-    }
 }
 
-fn item((step, text): (&str, &str)) -> Option<Item> {
-    STEPS.contains(&step).then(|| Item { step: step.to_owned(), text: text.to_owned() })
-}
-
-/// Lists a few items of each step, so that a hundred containers do not hide the other steps.
-fn summary(items: &[Item]) -> String {
+/// Lists a few remains of each kind, so that a hundred containers do not hide the others.
+fn summary(remains: &[Remain]) -> String {
     let mut parts = Vec::new();
-    for step in STEPS {
-        let of: Vec<&str> =
-            items.iter().filter(|item| item.step == *step).map(|item| item.text.as_str()).collect();
-        parts.extend(of.iter().take(NAMED).map(ToString::to_string));
-        if of.len() > NAMED {
-            parts.push(format!("{} more of the same kind", of.len() - NAMED));
+    for kind in remains.chunk_by(|a, b| discriminant(a) == discriminant(b)) {
+        parts.extend(texts(kind).into_iter().take(NAMED));
+        if kind.len() > NAMED {
+            parts.push(format!("{} more of the same kind", kind.len() - NAMED));
         }
     }
     parts.join(", ")
@@ -220,16 +218,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn many_things_of_one_step_are_counted() {
-        let of = |step, text: &str| item((step, text)).unwrap();
-        let mut items = vec![of("kubelet", "stop the kubelet")];
-        items.extend((0..5).map(|n| of("containers", &format!("remove c{n} (ctr)"))));
-        items.push(of("files", "move /etc/kubernetes to /x"));
+    fn many_things_of_one_kind_are_counted() {
+        let mut remains = vec![Remain::RunningKubelet];
+        remains.extend((0..5).map(|n| Remain::Mount(format!("/m{n}"))));
+        remains.push(Remain::Files { path: "/etc/kubernetes".into(), stays: false });
         assert_eq!(
-            summary(&items),
-            "stop the kubelet, remove c0 (ctr), remove c1 (ctr), remove c2 (ctr), 2 more of the same kind, \
-             move /etc/kubernetes to /x"
+            summary(&remains),
+            "stop the kubelet, unmount /m0, unmount /m1, unmount /m2, 2 more of the same kind, \
+             move /etc/kubernetes aside"
         );
-        assert_eq!(item(("nothing", "x")), None);
     }
 }

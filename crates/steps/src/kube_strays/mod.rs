@@ -5,15 +5,15 @@
 use super::args::whole_number;
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
+use rrecover_clients::etcdctl;
 use rrecover_clients::kubectl::{self, Answer, Kubectl, POLL, node_name};
+use rrecover_probe::running_pods;
 use rrecover_state::distribution::Distribution;
 use serde_json::json;
 use std::time::Duration;
 use tokio::time::Instant;
 
 pub(super) struct KubeStrays;
-
-const RUNNING: &str = include_str!("running.sh");
 
 /// Restarts the first active unit among `kubelet` and `$units`.
 const RESTART: &str = "\
@@ -49,7 +49,7 @@ impl Module for KubeStrays {
     async fn run(&self, context: &Context, args: &Args) -> Result<Outcome, ModuleError> {
         let node = node_name("node", &args.required_text("node")?)?;
         let api = context.on(&args.required_text("api_host")?).await?;
-        let look = Look { context, kubectl: Kubectl::new(&api, args).await?, node };
+        let look = Look { context, args, kubectl: Kubectl::new(&api, args).await?, node };
         let deadline = Duration::from_secs(whole_number(args, "deadline")?.unwrap_or(DEADLINE));
         look.tidy(deadline).await
     }
@@ -58,6 +58,7 @@ impl Module for KubeStrays {
 /// Compares the pods that run on a host with the pods that the API server lists for the host's node.
 struct Look<'a> {
     context: &'a Context,
+    args: &'a Args,
     kubectl: Kubectl<'a>,
     node: String,
 }
@@ -118,7 +119,7 @@ impl Look<'_> {
 
     /// Finds the stray pods. Queries the host before the API server, so that a new pod is not mistaken for a stray.
     async fn strays(&self) -> Result<Result<Strays, Answer>, ModuleError> {
-        let output = self.context.must("listing the running pods", RUNNING).await?;
+        let running = etcdctl::read(self.context, self.args, "pods", running_pods).await?;
         let pods = match self.kubectl.pods(&self.node).await? {
             Ok(pods) => pods,
             Err(answer) => return Ok(Err(answer)),
@@ -127,8 +128,8 @@ impl Look<'_> {
             Ok(node) => node,
             Err(answer) => return Ok(Err(answer)),
         };
-        let known: Vec<&str> = pods.iter().map(|pod| pod.uid.as_str()).collect();
-        let pods = strays(&output.stdout_text(), &known);
+        let strays = running.into_iter().filter(|(uid, _)| pods.iter().all(|it| it.uid != *uid));
+        let pods = strays.map(|it| it.1).collect();
         Ok(Ok(Strays { pods, unregistered: node.is_none() }))
     }
 
@@ -151,12 +152,6 @@ impl Strays {
     }
 }
 
-/// Returns the names of the running pods whose UID is not in `known`.
-fn strays(running: &str, known: &[&str]) -> Vec<String> {
-    let running = running.lines().filter_map(|line| line.split_once(' '));
-    running.filter(|(uid, _)| !known.contains(uid)).map(|(_, name)| name.to_owned()).collect()
-}
-
 fn told(outcome: Outcome, found: &Strays) -> Outcome {
     outcome.with("pods", json!(found.pods)).with("unregistered", found.unregistered)
 }
@@ -164,12 +159,6 @@ fn told(outcome: Outcome, found: &Strays) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_pod_that_the_api_server_has_is_no_stray() {
-        assert_eq!(strays("u-1 shop/web\nu-2 shop/db\n", &["u-2", "u-3"]), ["shop/web"]);
-        assert_eq!(strays("", &["u-2"]), Vec::<String>::new());
-    }
 
     #[test]
     fn what_differs_is_said() {

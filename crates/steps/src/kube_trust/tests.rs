@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::testing::task;
-use rrecover_ssh::fake::FakeConnection;
 use rrecover_testing::etcd::context;
+use rrecover_testing::fake::FakeConnection;
 use serde_json::{Value, json};
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@
 
 set -eu
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+remove_at_exit "$work"
 cat >"$work/config"
 generate() {
 	KUBEADM_INIT_DRYRUN_DIR=$work timeout 60 kubeadm init phase "$@" --dry-run --config "$work/config" >/dev/null </dev/null

@@ -13,7 +13,7 @@ hurry_kubelet() {
 			[ "$(request 3 /readyz -f)" != ok ] || [ -e "$kubelet_cert_dir/kubelet-client-current.pem" ] ||
 				{ systemctl try-restart kubelet.service && return; }
 		fi
-		sleep 0.3 2>/dev/null || sleep 1
+		pause 0.3
 	done
 }
 

@@ -22,10 +22,10 @@ use external_ca::Signed;
 use jiff::Timestamp;
 use kubelet::Kubelet;
 use rrecover_base::quote;
+use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::kubectl::{self, Kubectl, Seen, node_name};
 use rrecover_clients::templates::{KUBEADM_DISCOVERY, KUBEADM_JOIN};
-use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_ssh::Input;
 use rrecover_state::kube::translation::Translation;
 use rrecover_state::layout::KubeLayout;
@@ -406,9 +406,13 @@ impl Join {
         }
         let differs = kubelet.is_some() || admin.is_some();
         if differs && !context.check {
-            let script = script_of(&self.layout).set("kubelet", &kubelet.unwrap_or_default());
-            let script = script.set("admin", &admin.unwrap_or_default());
-            let script = script.then(RELABEL).then(include_str!("servers.sh"));
+            let mut script = script_of(&self.layout).then("set -eu");
+            for (name, url) in [("admin", &admin), ("kubelet", &kubelet)] {
+                let Some(url) = url.as_deref().map(quote) else { continue };
+                let path = quote(&format!("{}/{name}.conf", self.layout.config_dir));
+                script = script.then(&format!("[ ! -f {path} ] || set_server {path} {url}"));
+            }
+            let script = script.then(kubelet.map_or("", |_| "systemctl stop kubelet.service"));
             script.run(context, "pointing the host at its API servers", "sed").await?;
         }
         Ok(differs)

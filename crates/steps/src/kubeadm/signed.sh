@@ -7,18 +7,9 @@ set -eu
 umask 077
 cd "$pending"
 cat >"$file.crt"
-refuse() {
-	printf '%s\n%s\n' "$name $1" "sign its request with the key of $certs/$ca, then run the same command again" >&2
-	exit 3
-}
+hint="sign its request with the key of $certs/$ca, then run the same command again"
 [ "$(openssl x509 -in "$file.crt" -noout -pubkey)" = "$(openssl req -in "$file.csr" -noout -pubkey)" ] ||
-	refuse 'is not the certificate for the current request'
+	refuse "$name is not the certificate for the current request" "$hint"
 openssl verify -partial_chain -CAfile "$certs/$ca" "$file.crt" >/dev/null 2>&1 ||
-	refuse 'is not valid now, or was signed by another CA'
-case $file in *.conf)
-	sed -e '/certificate-authority-data:/d; /client-certificate-data:/d' \
-		-e "s#^\( *\)server: .*#&\n\1certificate-authority-data: $(base64 <"$certs/$ca" | tr -d '\n')#" \
-		-e "s#^\( *\)client-key-data: .*#&\n\1client-certificate-data: $(base64 <"$file.crt" | tr -d '\n')#" \
-		"$file" >"$file.signed"
-	;;
-esac
+	refuse "$name is not valid now, or was signed by another CA" "$hint"
+case $file in *.conf) with_certificates "$file" "$certs/$ca" "$file.crt" >"$file.signed" ;; esac

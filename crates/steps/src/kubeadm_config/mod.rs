@@ -14,7 +14,7 @@ use super::host_script::{HostScript, absolute, given, run_directory};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
+use rrecover_clients::common_script;
 use rrecover_clients::kubectl::{self, Answer, Kubectl};
 use rrecover_ssh::Input;
 use serde_json::Value;
@@ -56,17 +56,7 @@ sync \"$kept\" 2>/dev/null || sync
 ";
 
 /// Replaces a file atomically, keeping its owner, its mode and any symbolic link to it.
-const REPLACE: &str = "\
-set -eu
-umask 077
-file=$(readlink -f -- \"$FILE\")
-new=${file%/*}/.rrecover-${file##*/}.new
-cp -p -- \"$file\" \"$new\"
-cat >\"$new\"
-sync \"$new\" 2>/dev/null || sync
-mv -- \"$new\" \"$file\"
-relabel \"$file\"
-";
+const REPLACE: &str = r#"umask 077 && file=$(readlink -f -- "$FILE") && rewrite "$file" cat"#;
 
 #[async_trait]
 impl Module for KubeadmConfig {
@@ -198,8 +188,7 @@ impl Task<'_> {
         if let Some(change) = file {
             self.keep(&change, "file").await?;
             let input = Input::Bytes(change.after.into_bytes().into());
-            let script =
-                HostScript::default().set("FILE", &change.place).then(RELABEL).then(REPLACE);
+            let script = common_script().set("FILE", &change.place).then(REPLACE);
             script
                 .run_with(self.context, &format!("replacing {}", change.place), "mv", input)
                 .await?;

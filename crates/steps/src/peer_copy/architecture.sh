@@ -7,7 +7,6 @@ architecture() {
 # Refuses the binary $1, whose machine number is $2, if this host cannot run it.
 need_own_architecture() {
 	[ -n "$2" ] && [ "$2" != "$(architecture /bin/sh)" ] || return 0
-	echo "$1 was not installed: the binary is built for another architecture than $(uname -m)" >&2
-	echo "use a host with the same architecture as the binary's source host" >&2
-	exit 3
+	refuse "$1 was not installed: the binary is built for another architecture than $(uname -m)" \
+		"use a host with the same architecture as the binary's source host"
 }

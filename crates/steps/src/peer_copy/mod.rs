@@ -6,12 +6,13 @@
 pub(super) mod tests;
 
 use super::background::{self, BACKGROUND};
-use super::host_script::{HostScript, absolute, given};
+use super::host_script::{absolute, given};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use futures_util::future::join_all;
 use rrecover_base::quote;
-use rrecover_clients::{RELABEL, file_error};
+use rrecover_clients::common_script;
+use rrecover_clients::file_error;
 use rrecover_ssh::Input;
 use rrecover_ssh::files::{self, Place, SHA256};
 use serde_json::Value;
@@ -111,7 +112,7 @@ async fn need_same_architecture(
     (source, path): (&Context, &str),
     target: &Context,
 ) -> Result<(), ModuleError> {
-    let script = HostScript::default().set("path", path).then(include_str!("architecture.sh"));
+    let script = common_script().set("path", path).then(include_str!("architecture.sh"));
     let what = "comparing architectures";
     let found = script.clone().then(r#"architecture "$path""#).run(source, what, "od").await?;
     let check = script
@@ -206,9 +207,8 @@ pub(super) async fn directories(
     let words = above.iter().map(|directory| quote(directory)).collect::<Vec<_>>().join(" ");
     let list = format!("for one in {words}; do stat -L -c '%a %U %G' \"$one\" || echo; done");
     let looks = source.must("inspecting directories", list).await?.stdout_text();
-    let script = HostScript::default().set("looks", &looks).then(&format!("set -- {words}"));
+    let script = common_script().set("looks", &looks).then(&format!("set -- {words}"));
     script
-        .then(RELABEL)
         .then(include_str!("directories.sh"))
         .run(target, "creating directories", "mkdir")
         .await

@@ -1,10 +1,10 @@
 //! `kept_files`: restores the saved copies of the files that earlier runs replaced on this host.
 
-use super::{FROM_INPUT, RESTORE, RUNTIME, SYNC_DISKS, UNPACK, checking, outcome, settings};
+use super::{FROM_INPUT, RESTORE, RUNTIME, UNPACK, checking, outcome, settings};
 use crate::host_script::HostScript;
 use crate::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
-use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_clients::etcdctl;
 use rrecover_state::layout::{Layout, parent};
 use rrecover_state::paths::EtcdPaths;
 
@@ -48,9 +48,7 @@ fn script(settings: HostScript, layout: &Layout, paths: &EtcdPaths, runs: &[Stri
         .set("cert_dir", &layout.cert_dir)
         .set("env_file", &paths.env_file)
         .set("manifest_dir", parent(&layout.manifest(paths)))
-        .then(RELABEL)
-        .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{SYNC_DISKS}{RESTORE})"))
-        .then(SYNC_DISKS)
+        .then(&format!("restore() (\n{FROM_INPUT}\n{UNPACK}{RESTORE})"))
         .then(RUNTIME)
         .then(include_str!("kept.sh"))
 }

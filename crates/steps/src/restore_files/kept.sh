@@ -9,24 +9,17 @@ set -eu
 umask 077
 export SSL_CERT_FILE=/dev/null
 stage=$(mktemp -d /var/tmp/rrecover-kept.XXXXXX)
-trap 'rm -rf "$stage"' EXIT
-trap 'exit 1' HUP INT TERM
-
-refuse() {
-	printf '%s\n%s\n' "$1" "$2" >&2
-	exit 3
-}
+remove_at_exit "$stage"
 
 # Succeeds if the file, PEM or a kubeconfig, contains an expired certificate.
 is_expired() {
-	pem=$({ sed -n 's/^ *client-certificate-data: *//p' "$1" | head -n 1 | base64 -d; cat "$1"; } 2>/dev/null |
-		openssl x509 2>/dev/null) || return 1
+	pem=$({ embedded client-certificate "$1"; cat "$1"; } 2>/dev/null | openssl x509 2>/dev/null) || return 1
 	! printf '%s\n' "$pem" | openssl x509 -noout -checkend 0 >/dev/null
 }
 
 # add KEPT PATH: stages the saved copy KEPT to be restored at PATH, unless an older copy is staged
 add() {
-	{ [ -f "$1" ] || [ -L "$1" ]; } && [ ! -e "$stage$2" ] && [ ! -L "$stage$2" ] || return 0
+	{ [ -f "$1" ] || [ -L "$1" ]; } && ! exists "$stage$2" || return 0
 	if ! cmp -s "$1" "$2"; then
 		# A renewal copies the CA with all other certificates, but never replaces it.
 		case $1 in "$from"/certificates/*ca.crt)
@@ -64,7 +57,7 @@ done
 for run in $runs; do
 	from=${directory%/*}/$run
 	[ ! -e "$from/added" ] || while IFS= read -r path; do
-		[ -e "$path" ] || [ -L "$path" ] || continue
+		exists "$path" || continue
 		[ ! -e "$stage$path" ] || [ -d "$path" ] || continue
 		echo "file $path"
 		[ "$check" = yes ] || { mkdir -p "$directory/replaced${path%/*}" && mv -- "$path" "$directory/replaced$path"; }

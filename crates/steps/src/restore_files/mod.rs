@@ -10,10 +10,11 @@ pub(super) use own::HostAddresses;
 
 use super::host_script::{HostScript, run_directory};
 use super::source::Source;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use readdress::{Moves, Origin};
-use rrecover_clients::{RELABEL, etcdctl};
+use rrecover_clients::common_script;
+use rrecover_clients::etcdctl;
 use rrecover_ssh::Input;
 use rrecover_state::distribution::Distribution;
 use rrecover_state::distribution::kubespray::defaults::READ_BY;
@@ -32,8 +33,9 @@ const PARAMETERS: &[Parameter] = &[
     Parameter::optional("remote_dir"),
 ];
 
-/// Defines the shell functions that move containerd's databases and images aside, and back. Requires [`SYNC_DISKS`].
-pub(crate) const RUNTIME: &str = include_str!("runtime.sh");
+/// Defines the shell functions that move containerd's databases and images aside, and back.
+pub(crate) const RUNTIME: &str =
+    concat!(include_str!("../../../shell/src/containers.sh"), include_str!("runtime.sh"));
 /// Defines the shell function `archive` for [`UNPACK`] so that the archive is read from standard input.
 const FROM_INPUT: &str = "archive() { cat; }";
 const UNPACK: &str = include_str!("unpack.sh");
@@ -75,7 +77,7 @@ pub fn saved_files_that_differ(only: &[String], except: &[&str]) -> String {
 
 /// Starts a script that changes nothing.
 fn checking() -> HostScript {
-    HostScript::default().set("directory", "/var/lib/rrecover/check").set("check", "yes")
+    common_script().set("directory", "/var/lib/rrecover/check").set("check", "yes")
 }
 
 /// Unpacks the archive, replaces any changed addresses, and installs the files. Returns the output of `restore.sh`.
@@ -92,7 +94,7 @@ async fn restore(
         }
         None => unpack,
     };
-    let script = script.then(RELABEL).then(SYNC_DISKS).then(RESTORE);
+    let script = script.then(RESTORE);
     Ok(script.run_with(context, "installing files", "tar -x", input).await?.stdout_text())
 }
 
@@ -139,7 +141,7 @@ fn whole(src: &Path, args: &Args) -> Result<(), ModuleError> {
 }
 
 fn settings(context: &Context, args: &Args) -> Result<HostScript, ModuleError> {
-    Ok(HostScript::default()
+    Ok(common_script()
         .set("directory", &run_directory(context, args)?)
         .set("check", if context.check { "yes" } else { "no" })
         .set("only", &args.words("only")?.join("\n"))

@@ -9,15 +9,11 @@
 
 set -eu
 umask 022
-trap 'rm -rf "$work"' EXIT
-trap 'exit 1' HUP INT TERM
+remove_at_exit "$work"
 cd "$work/tree"
 printf '%s\n' "$only" | while IFS= read -r path; do
-	if [ -n "$path" ] && [ ! -e ".$path" ] && [ ! -L ".$path" ]; then
-		echo "the backup has no $path for this host" >&2
-		echo "give absolute paths of files and directories, separated by commas" >&2
-		exit 3
-	fi
+	[ -z "$path" ] || exists ".$path" ||
+		refuse "the backup has no $path for this host" "give absolute paths of files and directories, separated by commas"
 done
 
 # Check only the largest binary: others, such as a plugin's BPF object, may have another architecture.
@@ -45,7 +41,7 @@ make_directory() {
 
 # Installs a file. The old one is saved under its full path in the run's directory, outside any watched directory.
 place() {
-	if { [ -e "$1" ] || [ -L "$1" ]; } && [ ! -e "$directory/replaced$1" ]; then
+	if exists "$1" && [ ! -e "$directory/replaced$1" ]; then
 		(umask 077 && mkdir -p "$directory/replaced${1%/*}")
 		cp -a "$1" "$directory/replaced$1"
 	fi

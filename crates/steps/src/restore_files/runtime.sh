@@ -1,35 +1,17 @@
 # shellcheck shell=sh
 # Defines the functions that move containerd's databases and images aside, and back. They stay in containerd's root
-# directory, because they are large. `directory` is the run's own.
+# directory, because they are large. `directory` is the run's own. Requires containers.sh.
 : inputs "${directory-}"
-
-# container_processes STATE: prints the first process of each running container. A process ID may have been used again.
-container_processes() {
-	for file in "$1"/io.containerd.runtime.v2.task/*/*/init.pid; do
-		bundle=${file%/*}
-		pid=$(cat "$file" 2>/dev/null) || continue
-		! grep -qsF -e "${bundle##*/}" "/proc/$pid/cgroup" || grep -qs '^State:.Z' "/proc/$pid/status" || echo "$pid"
-	done
-}
-
-# stop_containers STATE: a containerd without its database would start each container a second time.
-stop_containers() {
-	for signal in TERM KILL; do
-		for pid in $(container_processes "$1"); do kill -s "$signal" "$pid" 2>/dev/null || :; done
-		seconds=0
-		while [ -n "$(container_processes "$1")" ] && [ $((seconds += 1)) -le 15 ]; do sleep 1; done
-	done
-	[ -z "$(container_processes "$1")" ] || { echo 'a container does not stop; reboot the host, then run again' >&2 && exit 1; }
-}
 
 # clear_runtime UNIT STATE ROOT: stops the unit and all containers, and records `UNIT STATE DIRECTORY` in `runtime`.
 clear_runtime() {
 	! grep -qF -e " $3/io.containerd." /proc/self/mounts ||
-		{ echo "a file system is mounted below $3; unmount it, then run again. Nothing was changed" >&2 && exit 1; }
+		fail "a file system is mounted below $3; unmount it, then run again. Nothing was changed"
 	# A server that waits for its containerd ignores SIGTERM.
 	timeout 20 systemctl stop "$1" || systemctl kill --signal KILL "$1" || :
 	systemctl stop "$1"
-	stop_containers "$2"
+	# A containerd without its database would start each container a second time.
+	stop_processes container_processes "$2" '*/*' || fail 'a container does not stop; reboot the host, then run again'
 	# The shims are still in the unit's cgroup.
 	systemctl kill --signal KILL "$1" 2>/dev/null || :
 	aside=$(mktemp -d "$3/rrecover-${directory##*/}.XXXX")

@@ -294,7 +294,7 @@ async fn a_link_in_the_place_of_a_file_is_replaced_and_not_followed() {
 fn restored_files_and_directories_are_relabelled() {
     let scratch = tempfile::tempdir().unwrap();
     let root = scratch.path().display();
-    fs::write(scratch.path().join("restore.sh"), [super::RELABEL, super::RESTORE].concat())
+    fs::write(scratch.path().join("restore.sh"), [rrecover_shell::COMMON, super::RESTORE].concat())
         .unwrap();
     sh(&format!(
         r#"cd {root}; mkdir -p bin work/tree{root}/new; echo unit >work/tree{root}/new/file

@@ -15,8 +15,7 @@ if [ -n "${addresses-}" ] && [ "$check" != yes ]; then
 else
 	work=$(TMPDIR=/var/tmp mktemp -d)
 fi
-trap 'rm -rf "$work"' EXIT
-trap 'exit 1' HUP INT TERM
+remove_at_exit "$work"
 archive >"$work/archive.tar"
 
 # Succeeds if an owner's name is unknown on this host. If the account cannot be created, tar keeps the numeric ID.

@@ -6,8 +6,6 @@
 umask 077
 held=/var/lib/rrecover/held
 
-fail() { echo "$1" >&2 && exit 1; }
-
 # move FROM TO: a complete copy always exists, and the kubelet ignores a name that starts with a dot.
 move() {
 	cp -p -- "$1" "${2%/*}/.rrecover-new" && mv -- "${2%/*}/.rrecover-new" "$2" || exit
@@ -34,7 +32,7 @@ hold() {
 	while old=$(mains) && [ -n "$old" ]; do
 		[ "$(date +%s)" -lt "$end" ] || fail 'the controller manager does not stop'
 		signal KILL "$old"
-		sleep 0.2 2>/dev/null || sleep 1
+		pause 0.2
 	done
 }
 

@@ -5,10 +5,10 @@ use super::etcd_service::EtcdService;
 use super::host_repair::HostRepair;
 use super::host_script::{HostScript, absolute, given};
 use super::static_pod::container_script;
-use super::{Args, Context, Module, ModuleError, Outcome, Parameter, SYNC_DISKS};
+use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use rrecover_base::quote;
+use rrecover_clients::etcdctl;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_clients::{RELABEL, etcdctl};
 use rrecover_probe::server_layout;
 use rrecover_shell::PREAMBLE;
 use rrecover_ssh::Input;
@@ -51,10 +51,8 @@ systemctl reset-failed "$unit" 2>/dev/null || :"#;
 
 /// A server may still serve, so it is not stopped unless a copy of the files in the arguments fits, with 16 MiB for a log.
 const HAS_ROOM: &str = r#"needed=$(($(du -Lkc -- "$@" 2>/dev/null | awk 'END { print $1 }') + 16384))
-[ "$(df -Pk "${1%/*}" | awk 'END { print $(NF - 2) }')" -gt "$needed" ] || {
-    echo "${1%/*} needs $((needed / 1024 + 1)) MiB of free space; the database and its server were not changed" >&2
-    exit 1
-}"#;
+[ "$(free_bytes "${1%/*}")" -gt $((needed * 1024)) ] ||
+    fail "${1%/*} needs $((needed / 1024 + 1)) MiB of free space; the database and its server were not changed""#;
 
 #[async_trait::async_trait]
 impl Module for Salvage {
@@ -96,7 +94,7 @@ struct Task<'a> {
 
 impl Task<'_> {
     fn script() -> HostScript {
-        HostScript::default().then(PREAMBLE).then(SYNC_DISKS)
+        HostScript::default().then(PREAMBLE)
     }
 
     async fn delegate(
@@ -190,11 +188,10 @@ impl Task<'_> {
             let layout = kube_layout(context, self.args).await?;
             let pod = "kube-controller-manager";
             let manifest = layout.pod(pod).map_or_default(|it| it.path.clone());
-            let script =
-                script_of(&layout).then(SYNC_DISKS).set("unit", "").set("manifest", &manifest);
+            let script = script_of(&layout).set("unit", "").set("manifest", &manifest);
             script.set("PROCESS", pod).set("WAIT", "120").then(&container_script())
         };
-        let script = script.then(RELABEL).then(include_str!("controllers.sh")).then(call);
+        let script = script.then(include_str!("controllers.sh")).then(call);
         script.run(context, "changing the controller manager", call).await.map(drop)
     }
 

@@ -12,10 +12,8 @@ outdated() {
 
 if started_before "$MANIFEST"; then
 	echo outdated
-	[ -n "$CHECK" ] || wait_for_new "$(mains)" || {
-		echo "the kubelet did not start $PROCESS with its new manifest within $WAIT s" >&2
-		exit 1
-	}
+	[ -n "$CHECK" ] || wait_for_new "$(mains)" ||
+		fail "the kubelet did not start $PROCESS with its new manifest within $WAIT s"
 elif outdated "$config_dir/${PROCESS#kube-}.conf" "$@"; then
 	echo outdated
 	[ -n "$CHECK" ] || restart || exit 1

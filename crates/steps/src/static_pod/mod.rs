@@ -18,7 +18,7 @@ use super::host_script::{HostScript, absolute, given, run_directory, text_or};
 use super::{Args, Context, Module, ModuleError, Outcome, Parameter};
 use async_trait::async_trait;
 use rrecover_base::quote;
-use rrecover_clients::RELABEL;
+use rrecover_clients::common_script;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_ssh::Input;
 use rrecover_state::layout::{KubeLayout, parent};
@@ -206,13 +206,12 @@ impl Pod {
         before: &Manifest,
         text: &str,
     ) -> Result<String, ModuleError> {
-        let script = HostScript::default()
+        let script = common_script()
             .set("PROCESS", &self.process)
             .set("MANIFEST", &before.path)
             .set("KEPT", &format!("{}/manifests", run_directory(context, args)?))
             .set("BESIDE", parent(&self.layout.manifest_dir))
             .then(&container_script())
-            .then(RELABEL)
             .then(
                 "set -eu\n\
                  mains\n\

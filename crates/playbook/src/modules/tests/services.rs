@@ -1,5 +1,5 @@
 use super::Bench;
-use crate::testing::write_script;
+use rrecover_testing::write_script;
 use serde_json::json;
 
 /// A `systemctl` with one unit, `nginx.service`, whose state stands in files.

@@ -35,7 +35,6 @@ pub(super) const CONVENTIONS: Conventions = Conventions {
     // Some operating systems' etcd packages have `etcd.conf`, too.
     mark: Some("/etc/etcd/peer.crt"),
     env_file: Some("/etc/etcd/etcd.conf"),
-    pod_dirs: &["/etc/origin/"],
     certificates: &["/etc/origin/", "/etc/etcd/"],
     read_at_start: &[(
         "openshift",

@@ -14,8 +14,8 @@ use crate::env_file::spelled;
 use crate::paths::{EtcdPaths, env_file};
 use crate::syntax::{self, Span};
 use assignment::{Assignment, Syntax};
-pub use read::variable_of_flag;
 use read::{Reader, Reading};
+pub use read::{start_command, variable_of_flag};
 
 /// The default unit name. Other units are searched for etcd only if the inventory uses this default.
 const USUAL_UNIT: &str = "etcd";

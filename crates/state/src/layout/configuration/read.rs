@@ -244,3 +244,15 @@ fn plain(node: &Node) -> String {
         _ => node.key_text().trim_end().to_owned(),
     }
 }
+
+/// Returns the last `ExecStart` of a unit file or drop-in on one line, with its quotes and specifiers.
+pub fn start_command(text: &str) -> Option<String> {
+    let start = syntax::directives(text).into_iter().rfind(|it| it.name == "ExecStart")?;
+    let lines = text[start.value].lines().map(str::trim).filter(|it| !it.starts_with(['#', ';']));
+    Some(
+        Vec::from_iter(lines.map(|it| it.strip_suffix('\\').unwrap_or(it)))
+            .join(" ")
+            .trim()
+            .to_owned(),
+    )
+}

@@ -311,3 +311,14 @@ fn damaged_files_cause_no_panic() {
         }
     }
 }
+
+#[test]
+fn the_command_of_a_unit_is_joined_as_systemd_does() {
+    let unit = "ExecStart=/old\nExecStart=\nExecStart=/bin/k3s \\\n  server \\\n# --off \\\n\t'--label=a b' \\\n\nUser=a\n";
+    let command = super::start_command(unit).unwrap();
+    assert_eq!(
+        Vec::from_iter(command.split_whitespace()),
+        ["/bin/k3s", "server", "'--label=a", "b'"]
+    );
+    assert_eq!(super::start_command("ExecStartPre=/a\n"), None);
+}

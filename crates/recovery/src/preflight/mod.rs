@@ -1,20 +1,22 @@
 //! Checks the plan's prerequisites on all hosts before any host is changed.
 
+mod checks;
+
 use super::consent::ended;
 use super::run::Run;
+use checks::{Known, NOTE};
 use futures_util::future::join_all;
 use futures_util::stream::{self, StreamExt as _};
 use indexmap::IndexSet;
 use rrecover_base::error::Failure;
 use rrecover_decisions::decision::Decision;
 use rrecover_playbook::plan::{Plan, PlannedPlay, Settled};
-use rrecover_probe::parts::inspect;
+use rrecover_probe::parts::{Inspector, inspect};
 use rrecover_probe::{ProbeLimits, kube_layout};
-use rrecover_shell::variables;
 use rrecover_ssh::{Command, Output, Pool};
 use rrecover_state::layout::{KubeLayout, Layout, parent};
 use rrecover_state::status::{ClusterStatus, Reach};
-use rrecover_steps::needs::{CHECKS, NOTE, Need, needs};
+use rrecover_steps::needs::{Need, needs};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -64,11 +66,9 @@ impl Run {
             }
         }
         let surveys: BTreeMap<_, _> = join_all(surveys).await.into_iter().flatten().collect();
-        let check = |need| Need::check(need, surveys.get(need).map_or("", String::as_str));
         let mut checks = Vec::new();
         for (host, needs) in &all {
-            let lines = needs.iter().map(check).collect::<Vec<_>>().join("\n");
-            checks.push(missing(pool, host, self.script(host, planned)? + &lines));
+            checks.push(missing(pool, (host, self.known_of(host, planned)?), needs, &surveys));
         }
         let missing: Vec<_> = stream::iter(checks).buffered(MOST_AT_ONCE).collect().await;
         let (mut causes, mut notes) = (Vec::new(), BTreeMap::<_, Vec<&str>>::new());
@@ -91,32 +91,32 @@ impl Run {
         Err(Failure { causes, ..failure }.hint(hint))
     }
 
-    /// Returns the shell prelude for a host's checks.
-    fn script(
+    /// Returns what a host's checks depend on.
+    fn known_of(
         &self,
         host: &str,
         Planned { decision, status, .. }: Planned<'_>,
-    ) -> Result<String, Failure> {
+    ) -> Result<Known, Failure> {
         let declared = self.session.paths(host)?;
         let etcd = status.hosts.get(host).and_then(|host| host.etcd.as_ref());
         let layout = etcd.and_then(|etcd| etcd.layout.as_deref().cloned());
         let mut layout = layout.unwrap_or_else(|| Layout::declared(&declared));
-        layout.kubernetes = Some(match status.hosts.get(host).and_then(|it| it.kube()) {
+        let kube = match status.hosts.get(host).and_then(|it| it.kube()) {
             Some(kube) => kube.layout.clone(),
-            None => layout.kubernetes.map_or_else(|| self.session.declared_layout(host), Ok)?,
-        });
+            None => {
+                layout.kubernetes.take().map_or_else(|| self.session.declared_layout(host), Ok)?
+            }
+        };
         let is_rebuilt = decision.rebuild.iter().any(|one| one.host == host);
         let joins = is_rebuilt || decision.etcd.joining.iter().any(|member| member.host == host);
         let is_restored =
             decision.etcd.restore.as_ref().is_some_and(|restore| restore.host == host);
         let moved =
             etcd.filter(|etcd| etcd.has_data() || joins || is_restored).map(|etcd| &etcd.data);
-        let data_parent = moved.map_or("", |data| {
-            if data.mount_point { data.directory() } else { parent(data.directory()) }
+        let data_parent = moved.map(|data| {
+            if data.mount_point { data.directory() } else { parent(data.directory()) }.to_owned()
         });
-        let variables =
-            variables(&[("data_parent", data_parent), ("joins", if joins { "yes" } else { "no" })]);
-        Ok(rrecover_shell::for_etcd(&layout, &declared, host) + &variables + CHECKS)
+        Ok(Known { etcd: layout, kube, data_parent, joins })
     }
 }
 
@@ -135,9 +135,18 @@ fn needs_of(plan: &Plan) -> BTreeMap<String, BTreeSet<Need>> {
 }
 
 /// Returns one line per missing prerequisite on a host. Empty for an unreachable host: a step reports that error later.
-async fn missing(pool: &Pool, host: &str, script: String) -> IndexSet<String> {
-    let said = output(pool, host, script).await.map_or_default(|it| it.stdout_text());
-    said.lines().map(str::to_owned).collect()
+async fn missing(
+    pool: &Pool,
+    (host, known): (&str, Known),
+    needs: &BTreeSet<Need>,
+    surveys: &BTreeMap<&Need, String>,
+) -> IndexSet<String> {
+    let Ok(connection) = pool.connect(host).await else { return IndexSet::new() };
+    let check = |host: &Inspector<'_>| {
+        let unmet = |need| known.unmet(host, need, surveys.get(need).map_or("", String::as_str));
+        needs.iter().flat_map(unmet).collect()
+    };
+    inspect((&*connection, pool.run_as(host)), &known.kube, None, check).await.unwrap_or_default()
 }
 
 /// Reads a host's layout of Kubernetes; `None` if the host does not answer.

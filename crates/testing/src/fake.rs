@@ -1,26 +1,10 @@
 //! Provides a fake host for tests, which answers based on a script's content and records what was sent.
-//!
-//! It is public, and not behind `cfg(test)`, because integration tests and the tests of other modules use it. It makes
-//! no connections and holds no secrets of its own.
-//!
-//! ```
-//! # use rrecover_ssh::{Command, Connection, fake::FakeConnection};
-//! # let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-//! # runtime.block_on(async {
-//! let host = FakeConnection::new("web1").on("systemctl stop", FakeConnection::says(""));
-//! host.run(Command::new("systemctl stop nginx")).await.unwrap();
-//! host.assert_sent("stop nginx");
-//! host.assert_not_sent("rm ");
-//! # });
-//! ```
 
-use super::{BoxStream, Command, Connection, Input, Output, RunAs, Sink, TransportError};
 use async_trait::async_trait;
+use rrecover_ssh::{BoxStream, Command, Connection, Input, Output, RunAs, Sink, TransportError};
 use std::collections::VecDeque;
 use std::fmt;
-use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use tokio::net::TcpStream;
 
 /// What a command brought.
 pub type Answer = Result<Output, TransportError>;
@@ -43,7 +27,6 @@ pub struct FakeConnection {
     host: String,
     rules: Vec<Rule>,
     otherwise: Answer,
-    forward: Option<SocketAddr>,
     sent: Mutex<Vec<Sent>>,
 }
 
@@ -65,7 +48,6 @@ impl FakeConnection {
             host: host.into(),
             rules: Vec::new(),
             otherwise: Ok(Output { rc: 127, stdout: Vec::new(), stderr }),
-            forward: None,
             sent: Mutex::default(),
         }
     }
@@ -133,13 +115,6 @@ impl FakeConnection {
     #[must_use]
     pub fn otherwise(mut self, answer: Answer) -> Self {
         self.otherwise = answer;
-        self
-    }
-
-    /// Forwards every TCP stream to `address`, where the test listens.
-    #[must_use]
-    pub fn forwarding_to(mut self, address: SocketAddr) -> Self {
-        self.forward = Some(address);
         self
     }
 
@@ -215,16 +190,8 @@ impl Connection for FakeConnection {
     }
 
     async fn open_tcp(&self, address: &str, port: u16) -> Result<BoxStream, TransportError> {
-        let target = format!("{address}:{port}");
-        let refused = |reason: String| TransportError::ForwardingRefused {
-            host: self.host.clone(),
-            target: target.clone(),
-            reason,
-        };
-        let forward =
-            self.forward.ok_or_else(|| refused("the fake host forwards nothing".into()))?;
-        let stream =
-            TcpStream::connect(forward).await.map_err(|error| refused(error.to_string()))?;
-        Ok(Box::new(stream))
+        let (host, target) = (self.host.clone(), format!("{address}:{port}"));
+        let reason = "the fake host forwards nothing".to_owned();
+        Err(TransportError::ForwardingRefused { host, target, reason })
     }
 }

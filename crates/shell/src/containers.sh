@@ -1,23 +1,25 @@
 # shellcheck shell=sh
-# Finds and stops the containers of a server. They outlive the server, and its container
-# runtime does not, so they are found by the runtime's files.
+# Finds and stops the containers of a containerd that does not run, by its files. Those of a server outlive the server.
 : inputs "${server_pods-} ${server_state-}"
 
-# server_container_processes [ID]: prints the ID of the first process in that container, or in each.
-server_container_processes() {
-	for task in "$server_state"/io.containerd.runtime.v2.task/k8s.io/${1:-*}; do
-		pid=$(cat "$task/init.pid" 2>/dev/null) || continue
+# is_in_cgroup PID TEXT: whether a process runs, and has this text in the name of its cgroup.
+is_in_cgroup() { grep -qsF -e "$2" "/proc/$1/cgroup" && ! grep -qs '^State:.*Z' "/proc/$1/status"; }
+
+# container_processes STATE NAMESPACE/ID: prints the ID of the first process in each container that matches.
+container_processes() {
+	for task in "$1"/io.containerd.runtime.v2.task/$2; do
 		# The file outlives its process, whose ID may have been given to another.
-		! grep -qsF "${task##*/}" "/proc/$pid/cgroup" || grep -qs '^State:.*Z' "/proc/$pid/status" || echo "$pid"
+		pid=$(cat "$task/init.pid" 2>/dev/null) || continue
+		! is_in_cgroup "$pid" "${task##*/}" || echo "$pid"
 	done
 }
 
-# server_pod_processes NAME...: the same for the containers of these static pods.
+# server_pod_processes NAME...: the same for the containers of these static pods of a server.
 server_pod_processes() {
 	for name; do
 		for link in /var/log/containers/"$name"-*_kube-system_"$name"-*.log; do
 			id=${link##*-} && id=${id%.log}
-			[ "$id" = '*' ] || server_container_processes "$id"
+			[ "$id" = '*' ] || container_processes "$server_state" "k8s.io/$id"
 		done
 	done
 }
@@ -31,10 +33,7 @@ stop_processes() {
 		case $waited in
 		0) kill $left 2>/dev/null || : ;;
 		10) kill -KILL $left 2>/dev/null || : ;;
-		60)
-			echo "the server's containers did not stop: check the processes $(echo "$left" | xargs)" >&2
-			return 1
-			;;
+		60) echo "the containers did not stop: check the processes $(echo "$left" | xargs)" >&2 && return 1 ;;
 		esac
 		sleep 1
 		waited=$((waited + 1))
