@@ -207,11 +207,13 @@ async fn start_kubernetes(lab: &Lab, artefacts: &Artefacts) -> Result<(), LabErr
         Some(_) if spec.flavour == Flavour::Okd3 => openshift3::wait(lab).await?,
         Some(_) if spec.runs_rke() => rke1::up(lab).await?,
         Some(kubernetes) => kube::boot(lab, kubernetes).await?,
-        // These stand-ins have no API server, and an etcd without this key is refused as empty.
-        None if matches!(spec.flavour, Flavour::Openshift4 | Flavour::Microshift) => {
-            lab.etcdctl("node1", "put /kubernetes.io/namespaces/kube-system stand-in").await?;
-        }
         None => {}
+    }
+    // These stand-ins have no API server that stores objects, and an etcd without this key is refused as empty.
+    let has_no_api = spec.kubernetes.is_none()
+        && matches!(spec.flavour, Flavour::Openshift4 | Flavour::Microshift);
+    if has_no_api || spec.flavour == Flavour::Okd3 {
+        lab.etcdctl("node1", "put /kubernetes.io/namespaces/kube-system stand-in").await?;
     }
     match &artefacts.addons {
         Some(addons) => addons.install(lab).await,

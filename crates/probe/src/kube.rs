@@ -181,8 +181,10 @@ fn kubeadm(layout: &KubeLayout, api: &Api, configured: &str) -> KubeadmFacts {
     let texts = [stored.unwrap_or_default(), configured].into_iter();
     let words =
         texts.flat_map(|it| it.split(|it: char| !it.is_alphanumeric() && !"-_".contains(it)));
+    // A patch has whole arguments.
+    let words = Vec::from_iter(words.map(|it| it.trim_start_matches('-')));
     KubeadmFacts {
-        added_by_hand: added_by_hand(layout.read_pods(), &words.collect::<Vec<_>>()),
+        added_by_hand: added_by_hand(layout.read_pods(), &words),
         has_kubeadm_config: stored.is_some(),
         lacks_kubeadm_config: api.lacks_kubeadm_config,
         etcd_endpoints: stored.map_or_default(etcd_endpoints),

@@ -3,7 +3,7 @@
 
 use super::content::OF_EVERY_NAMESPACE;
 use super::paging::FIRST_PAGE;
-use super::read::{More, Take, json};
+use super::read::{Take, json};
 use super::{Api, Kind, ReadError, kinds};
 use bytes::Bytes;
 use jiff::Timestamp;
@@ -93,21 +93,20 @@ impl<F: FnMut(Key, Seen) + Send + 'static> Take for Listing<F> {
     const ANSWER: &str =
         "application/vnd.kubernetes.protobuf;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1";
 
-    fn page(&mut self, path: &str, page: &mut dyn Read, more: More<'_>) -> io::Result<()> {
+    fn page(&mut self, path: &str, page: &mut dyn Read) -> io::Result<String> {
         let mut start = [0; MAGIC.len()];
         page.read_exact(&mut start)?;
         if start != *MAGIC {
-            return json(path, &mut (&start[..]).chain(page), more, self);
+            return json(path, &mut (&start[..]).chain(page), self);
         }
         let mut bytes = Vec::new();
         page.read_to_end(&mut bytes)?;
         let envelope = Envelope::decode(Bytes::from(bytes)).map_err(io::Error::other)?;
         let list = List::decode(envelope.raw).map_err(io::Error::other)?;
-        more(&list.metadata.unwrap_or_default().next)?;
         for metadata in list.items.into_iter().filter_map(|item| item.metadata) {
             self.add(path, &metadata);
         }
-        Ok(())
+        Ok(list.metadata.unwrap_or_default().next)
     }
 
     fn item(&mut self, path: &str, item: Value) {
@@ -345,7 +344,7 @@ mod tests {
         let kinds = BTreeMap::from([("/x".to_owned(), Arc::from("ConfigMap"))]);
         let each = move |key: Key, _: Seen| sender.send(key).unwrap();
         let mut listing = Listing { all: false, kinds, inventory: Inventory::default(), each };
-        listing.page("/x", &mut &*page, &mut |_| Ok(())).unwrap();
+        listing.page("/x", &mut &*page).unwrap();
         let count = listing.inventory.len();
         drop(listing);
         (count, keys.iter().collect())

@@ -24,7 +24,7 @@ pub use kinds::{Kind, kinds};
 pub use restore::ObjectRestore;
 
 use super::{Host, Twin, TwinError};
-use paging::Requests;
+use paging::Page;
 use read::{Take, answers};
 use rrecover_base::quote;
 use rrecover_clients::kubectl::CLIENT;
@@ -36,7 +36,6 @@ use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::layout::KubeLayout;
 use rrecover_state::paths::EtcdPaths;
 use serde_json::{Value, json};
-use std::os::fd::AsRawFd as _;
 use std::time::Duration;
 use tokio::sync::mpsc::channel;
 
@@ -88,14 +87,25 @@ pub enum ReadError {
 
 impl Api<'_> {
     /// Asks for each path, and hands every element of the answers to `taker`, one at a time.
-    async fn read<T: Take>(&self, paths: &[String], taker: T) -> Result<T, ReadError> {
+    async fn read<T: Take>(&self, paths: &[String], mut taker: T) -> Result<T, ReadError> {
+        let mut pages = Vec::from_iter(paths.iter().map(|it| Page::first(it)));
+        while !pages.is_empty() {
+            (taker, pages) = self.read_pages(pages, taker).await?;
+        }
+        Ok(taker)
+    }
+
+    /// Reads one page of each list with one command, and returns the next pages.
+    async fn read_pages<T: Take>(
+        &self,
+        pages: Vec<Page>,
+        taker: T,
+    ) -> Result<(T, Vec<Page>), ReadError> {
         let (pieces, received) = channel(AHEAD);
-        let answer = |reason| ReadError::Answer { of: self.name(), reason };
-        let (reads, writes) = std::io::pipe().map_err(|error| answer(error.to_string()))?;
-        let requests = Requests::new(writes, paths);
-        let reading = tokio::task::spawn_blocking(move || answers(requests, received, taker));
+        let paths = Input::Bytes(pages.iter().map(Page::line).collect::<String>().into());
+        let reading = tokio::task::spawn_blocking(move || answers(pages, received, taker));
         let list = format!("accept={}\n{LIST}", quote(T::ANSWER));
-        let paths = Input::File(format!("/dev/fd/{}", reads.as_raw_fd()).into());
+        let answer = |reason| ReadError::Answer { of: self.name(), reason };
         let output = match self {
             Self::Twin(twin) => {
                 let client = "client() { kubectl \"$@\"; }\n";
@@ -105,7 +115,6 @@ impl Api<'_> {
                 living.run(&format!("{ROOM}{list}"), paths, Sink::Pieces(pieces)).await?
             }
         };
-        drop(reads);
         if !output.success() {
             return Err(answer(words(&output)));
         }

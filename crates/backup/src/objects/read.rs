@@ -1,17 +1,12 @@
 //! Parses an API server's responses as a stream, so that only one object of a JSON list is in memory at a time.
 
-use super::paging::Requests;
+use super::paging::Page;
 use bytes::Bytes;
-use serde::de::{
-    DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor,
-};
+use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value;
 use std::fmt;
-use std::io::{self, BufRead as _, BufReader, ErrorKind, Read, Write};
+use std::io::{self, BufRead as _, BufReader, ErrorKind, Read};
 use tokio::sync::mpsc::Receiver;
-
-/// Asks for the page with a list's `continue` token, unless that is empty.
-pub(super) type More<'a> = &'a mut dyn FnMut(&str) -> io::Result<()>;
 
 /// Takes what an API server says.
 pub(super) trait Take: Send + 'static {
@@ -24,24 +19,25 @@ pub(super) trait Take: Send + 'static {
     /// There is no answer for that path, and why.
     fn refused(&mut self, path: &str, reason: String);
 
-    /// A whole answer, or a page of it.
-    fn page(&mut self, path: &str, page: &mut dyn Read, more: More<'_>) -> io::Result<()>
+    /// A whole answer, or a page of it. Returns its `continue` token, which is empty for the last.
+    fn page(&mut self, path: &str, page: &mut dyn Read) -> io::Result<String>
     where
         Self: Sized,
     {
-        json(path, page, more, self)
+        json(path, page, self)
     }
 }
 
-/// Sends the requests, and reads the output of `list.sh` for each.
+/// Reads the output of `list.sh` for these requests, and returns those for the next pages.
 pub(super) fn answers<T: Take>(
-    mut requests: Requests<impl Write>,
+    requests: Vec<Page>,
     pieces: Receiver<Bytes>,
     mut taker: T,
-) -> io::Result<T> {
+) -> io::Result<(T, Vec<Page>)> {
+    let mut next = Vec::new();
     let mut input = BufReader::with_capacity(64 << 10, Pieces { pieces, piece: Bytes::new() });
-    while let Some(path) = requests.next()? {
-        let mut line = String::new();
+    for request in requests {
+        let (path, mut line) = (&request.path, String::new());
         input.read_line(&mut line)?;
         let said = || {
             io::Error::new(
@@ -52,25 +48,23 @@ pub(super) fn answers<T: Take>(
         let mut words = line.split_whitespace();
         let (word, bytes) = (words.next(), words.next().and_then(|bytes| bytes.parse().ok()));
         let mut page = (&mut input).take(bytes.ok_or_else(said)?);
-        if let Some(Ok(seconds)) = words.next().map(str::parse) {
-            requests.took(seconds);
-        }
         if word == Some("answer") {
-            taker.page(&path, &mut page, &mut |token| requests.continue_at(token))?;
+            let token = taker.page(path, &mut page)?;
+            next.extend(request.next(token, words.next().and_then(|it| it.parse().ok())));
         } else {
             let mut reason = Vec::new();
             page.read_to_end(&mut reason)?;
             let (status, text) =
                 (serde_json::from_slice::<Value>(&reason), String::from_utf8_lossy(&reason));
             let message = status.as_ref().ok().and_then(|it| it["message"].as_str());
-            taker.refused(&path, message.unwrap_or(&text).trim_end().replace('\n', " "));
+            taker.refused(path, message.unwrap_or(&text).trim_end().replace('\n', " "));
         }
         io::copy(&mut page, &mut io::sink())?;
         if page.limit() > 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
     }
-    Ok(taker)
+    Ok((taker, next))
 }
 
 struct Pieces {
@@ -89,53 +83,44 @@ impl Read for Pieces {
     }
 }
 
-/// Hands every element of a JSON list to the taker.
-pub(super) fn json<T: Take>(
-    path: &str,
-    page: &mut dyn Read,
-    more: More<'_>,
-    taker: &mut T,
-) -> io::Result<()> {
+/// Hands every element of a JSON list to the taker, and returns its `continue` token.
+pub(super) fn json<T: Take>(path: &str, page: &mut dyn Read, taker: &mut T) -> io::Result<String> {
     let mut input = serde_json::Deserializer::from_reader(BufReader::new(page));
-    DeserializeSeed::deserialize(Document { path, more, taker }, &mut input)
-        .map_err(io::Error::from)
+    DeserializeSeed::deserialize(Document { path, taker }, &mut input).map_err(io::Error::from)
 }
 
 struct Document<'a, T> {
     path: &'a str,
-    more: More<'a>,
     taker: &'a mut T,
 }
 
 impl<'de, T: Take> DeserializeSeed<'de> for Document<'_, T> {
-    type Value = ();
+    type Value = String;
 
-    fn deserialize<D: Deserializer<'de>>(self, input: D) -> Result<(), D::Error> {
+    fn deserialize<D: Deserializer<'de>>(self, input: D) -> Result<String, D::Error> {
         input.deserialize_map(self)
     }
 }
 
 impl<'de, T: Take> Visitor<'de> for Document<'_, T> {
-    type Value = ();
+    type Value = String;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an answer of an API server")
     }
 
-    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<(), A::Error> {
+    fn visit_map<A: MapAccess<'de>>(mut self, mut map: A) -> Result<String, A::Error> {
+        let mut metadata = Value::Null;
         while let Some(key) = map.next_key::<String>()? {
             match key.as_str() {
                 "items" | "resources" | "groups" => map.next_value_seed(Items(&mut self))?,
-                "metadata" => {
-                    let token = map.next_value::<Value>()?["continue"].take();
-                    (self.more)(token.as_str().unwrap_or_default()).map_err(A::Error::custom)?;
-                }
+                "metadata" => metadata = map.next_value()?,
                 _ => {
                     map.next_value::<IgnoredAny>()?;
                 }
             }
         }
-        Ok(())
+        Ok(metadata["continue"].as_str().unwrap_or_default().to_owned())
     }
 }
 
@@ -187,30 +172,28 @@ mod tests {
         }
     }
 
-    /// Returns what is heard for `/a?limit=500` and `/b`, and then the requests.
+    /// Returns what is heard for two lists and an object, and then the next requests.
     fn heard(pieces: &[&'static str]) -> io::Result<Vec<String>> {
         let (sender, receiver) = channel(8);
         for piece in pieces {
             sender.try_send(Bytes::from_static(piece.as_bytes())).unwrap();
         }
         drop(sender);
-        let mut sent = Vec::new();
-        let requests = Requests::new(&mut sent, &["/a?limit=500", "/b"].map(str::to_owned));
-        let heard = answers(requests, receiver, Heard::default())?.0;
-        Ok([heard, vec![String::from_utf8(sent).unwrap()]].concat())
+        let requests = ["/a?limit=500", "/b?limit=500", "/c"].map(Page::first);
+        let (heard, next) = answers(requests.into(), receiver, Heard::default())?;
+        Ok(heard.0.into_iter().chain(next.iter().map(Page::line)).collect())
     }
 
     #[test]
     fn a_list_is_continued_and_may_be_cut_anywhere_between_pieces() {
         let pieces = [
             "answer 44 0.2\n{\"metadata\":{\"continue\":\"t1\"},\"items\":[1,",
-            "2]}refused 17 0.1\n{\"message\":\"no\"}\nans",
-            "wer 42 4.0\n{\"items\":[3],\"metadata\":{\"continue\":\"t2\"}}answer 14 unknown\n{\"items\":null}",
+            "2]}answer 43 4.0\n{\"items\":null,\"metadata\":{\"continue\":\"t2\"}}refu",
+            "sed 17 unknown\n{\"message\":\"no\"}\n",
         ];
-        let sent = "/a?limit=500\n/b\n/a?limit=1000&continue=t1\n/a?limit=500&continue=t2\n";
-        let expected =
-            ["/a?limit=500 1", "/a?limit=500 2", "/b refused: no", "/a?limit=500 3", sent];
-        assert_eq!(heard(&pieces).unwrap(), expected);
+        let next = ["/a?limit=1000&continue=t1\n", "/b?limit=250&continue=t2\n"];
+        let items = ["/a?limit=500 1", "/a?limit=500 2", "/c refused: no"];
+        assert_eq!(heard(&pieces).unwrap(), [&items[..], &next].concat());
     }
 
     #[test]

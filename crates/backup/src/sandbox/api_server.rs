@@ -5,13 +5,15 @@ use rrecover_probe::parts::Inspector;
 use rrecover_shell::variables;
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::kube::encryption::FLAG;
-use rrecover_state::kube::last_ran::flags;
 use rrecover_state::layout::KubeLayout;
 use std::io::{self, Cursor, Read as _};
 use std::path::Path;
 use zeroize::Zeroizing;
 
 const NAME: &str = "kube-apiserver";
+
+/// The flags by which the process of a manifest is recognized.
+const OWN: [&str; 2] = ["advertise-address", "etcd-servers"];
 
 /// The flags that decide where objects are in etcd, and which kinds there are.
 const SAME: [&str; 5] = [
@@ -25,22 +27,19 @@ const SAME: [&str; 5] = [
 /// Returns the shell code that sets `program`, `server_image` and `same`, and `with_keys` the path `keys`.
 pub(super) fn of_host(host: &Inspector<'_>, layout: &KubeLayout, with_keys: bool) -> String {
     let pod = layout.pod(NAME).cloned().unwrap_or_default();
-    let own = Vec::from_iter(
-        ["advertise-address", "etcd-servers"]
-            .into_iter()
-            .filter_map(|it| pod.flags.get_key_value(it)),
-    );
+    let written = Vec::from_iter(pod.flags.clone());
+    let own = Vec::from_iter(written.iter().filter(|it| OWN.contains(&&*it.0)));
     // Others in the host's containers belong to other clusters. Without a manifest, a unit runs it.
     let running = Vec::from_iter(host.named(NAME).filter_map(|pid| {
-        let options = flags(host.arguments(pid).iter().map(String::as_str));
+        let options = host.flags(pid);
         let [binary, mounts] = ["exe", "ns/mnt"].map(|it| host.link(&format!("/proc/{pid}/{it}")));
         let is_of_host = mounts == host.link("/proc/self/ns/mnt");
-        let has_own = own.iter().all(|(name, value)| options.get(*name) == Some(value));
+        let has_own = own.iter().all(|it| options.contains(it));
         if own.is_empty() { is_of_host } else { has_own }
             .then(|| (format!("/proc/{pid}/root"), binary, options))
     }));
     let (root, binary, options) =
-        running.first().map_or(("", "", &pod.flags), |it| (&it.0, &it.1, &it.2));
+        running.first().map_or(("", "", &written), |it| (&it.0, &it.1, &it.2));
     let in_container = |option, path: &str| {
         Some(format!("{root}{path}"))
             .filter(|it| !root.is_empty() && !path.is_empty() && host.is(option, it))
@@ -52,11 +51,12 @@ pub(super) fn of_host(host: &Inspector<'_>, layout: &KubeLayout, with_keys: bool
         (runs && pod.version().is_none_or(|it| said.concat() == format!("Kubernetes v{it}")))
             .then_some(path)
     });
-    let keys = options.get(FLAG).filter(|_| with_keys);
+    let keys = options.iter().rfind(|it| with_keys && it.0 == FLAG).map(|it| &it.1);
     let keys = keys.map(|path| {
         in_container("-e", path).or_else(|| pod.on_host(path)).unwrap_or_else(|| path.clone())
     });
-    let same = SAME.iter().filter_map(|name| Some(format!("--{name}={}", options.get(*name)?)));
+    let same = options.iter().filter(|it| SAME.contains(&&*it.0));
+    let same = same.map(|(name, value)| format!("--{name}={value}"));
     variables(&[
         ("program", program.unwrap_or_default()),
         ("server_image", pod.image.clone()),

@@ -133,9 +133,14 @@ impl<'a> Inspector<'a> {
         self.processes().into_iter().filter(move |it| it.1 == name).map(|it| it.0)
     }
 
-    /// Returns the arguments of a process.
-    pub fn arguments(&self, pid: u32) -> Vec<String> {
-        self.get(processes::command_line(self.host, pid))
+    /// Returns the name and value of each flag of a process, including those that are repeated.
+    pub fn flags(&self, pid: u32) -> Vec<(String, String)> {
+        let mut words = self.get(processes::command_line(self.host, pid));
+        for word in words.iter_mut().filter(|it| it.starts_with('-') && !it.starts_with("--")) {
+            word.insert(0, '-');
+        }
+        let each = words.chunk_by(|_, next| !next.starts_with('-'));
+        each.flat_map(|words| flags(words.iter().map(String::as_str))).collect()
     }
 
     /// Returns the path of the binary that a script would run.
@@ -204,17 +209,13 @@ impl<'a> Inspector<'a> {
 
     /// Returns the arguments of a unit's main process.
     pub(super) fn command_line(&self, unit: &str) -> Vec<String> {
-        self.unit(unit).pid().map_or_default(|pid| self.arguments(pid))
+        let pid = self.unit(unit).pid();
+        pid.map_or_default(|pid| self.get(processes::command_line(self.host, pid)))
     }
 
-    /// Returns the name and value of each flag of the running kubelet, including those that are repeated.
+    /// Returns the [`Self::flags`] of the running kubelet.
     pub(super) fn kubelet_flags(&self) -> Vec<(String, String)> {
-        let mut words = self.command_line("kubelet");
-        for word in words.iter_mut().filter(|it| it.starts_with('-') && !it.starts_with("--")) {
-            word.insert(0, '-');
-        }
-        let each = words.chunk_by(|_, next| !next.starts_with('-'));
-        each.flat_map(|words| flags(words.iter().map(String::as_str))).collect()
+        self.unit("kubelet").pid().map_or_default(|pid| self.flags(pid))
     }
 
     /// Returns the effective value of one of those flags; empty if it is not set.

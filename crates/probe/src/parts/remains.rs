@@ -5,6 +5,7 @@ use regex::regex;
 use rrecover_state::distribution::kubespray::defaults::KUBELET_DIR;
 use rrecover_state::kube::adapt::file_name;
 use rrecover_state::layout::{STOPPED_MANIFEST, parent};
+use std::collections::BTreeSet;
 
 /// Matches the chains of Kubernetes and of its network plugins, and the rules that jump to them.
 pub const OWN_RULES: &str =
@@ -132,7 +133,10 @@ impl Inspector<'_> {
             _ => all.to_vec(),
         };
         let binary = self.binary(client)?;
-        let (ids, has_succeeded) = self.run("timeout 60", [&*binary].into_iter().chain(arguments));
+        let (ids, has_succeeded) = self.run(
+            if client == "crictl" { "timeout 60" } else { "timeout 20" },
+            [&*binary].into_iter().chain(arguments),
+        );
         let found =
             |id: &String| Remain::Container { client, socket: socket.into(), id: id.clone() };
         has_succeeded.then(|| ids.iter().map(found).collect())
@@ -239,8 +243,9 @@ impl Inspector<'_> {
         let proxies = proxies.into_iter().filter(|it| has_pod(it.0)).map(|it| it.1);
         let of_kubelet =
             ["config.yaml", "kubeadm-flags.env", "pki"].map(|it| format!("{own}/{it}"));
-        let certificates =
-            self.passing("-e", &format!("{}/kubelet-*.pem", layout.kubelet_cert_dir));
+        let pattern = format!("{}/kubelet-*.pem", layout.kubelet_cert_dir);
+        let certificates = ["-L", "-e"].into_iter().flat_map(|it| self.passing(it, &pattern));
+        let certificates = Vec::from_iter(BTreeSet::from_iter(certificates));
         let mut others =
             [&[&*layout.kubelet_kubeconfig], &*certificates, &[&*layout.manifest_dir]].concat();
         let moved = [format!("{}/", layout.config_dir), format!("{KUBELET_DIR}/pki/")];

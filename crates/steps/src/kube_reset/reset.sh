@@ -16,8 +16,9 @@ in_pods() { for pid; do ! is_in_cgroup "$pid" kubepods || echo "$pid"; done; }
 
 # remove_rules TOOL PATTERN: restores the other rules in one operation, so that a chain's policy never applies without them.
 remove_rules() {
-	mkdir -p -- "$kept" && timeout 20 "$1-save" >"$kept/$1" || return
-	grep -vE -e "$2" "$kept/$1" >"$kept/$1.new"
+	mkdir -p -- "$kept" && timeout 20 "$1-save" >"$kept/$1.now" || return
+	[ -e "$kept/$1" ] || cp "$kept/$1.now" "$kept/$1"
+	grep -vE -e "$2" "$kept/$1.now" >"$kept/$1.new"
 	timeout 20 "$1-restore" --test <"$kept/$1.new" && timeout 20 "$1-restore" <"$kept/$1.new"
 }
 
