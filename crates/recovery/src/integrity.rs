@@ -7,7 +7,7 @@ use rrecover_base::quote;
 use rrecover_formats::{sqlite, wal};
 use rrecover_probe::{blames_data, download, read_copy};
 use rrecover_ssh::{Command, Connection, Pool, RunAs};
-use rrecover_state::kube::server::Datastore;
+use rrecover_state::kube::server::{Datastore, ServerFacts};
 use rrecover_state::status::{ClusterStatus, DataContent, EtcdHost, HostStatus, LogSign, Unit};
 use rrecover_state::wanted::WantedCluster;
 use std::path::Path;
@@ -73,6 +73,10 @@ impl Session {
 fn sqlite_to_check(host: &HostStatus) -> Option<String> {
     let (server, now) = (host.server()?, host.kube()?.facts.system.now);
     let is_pending = host.etcd.as_ref().is_some_and(|it| it.marks.salvage_marks.is_pending);
+    suspect_database(server, now, is_pending)
+}
+
+fn suspect_database(server: &ServerFacts, now: i64, is_pending: bool) -> Option<String> {
     let hangs = server.service.started.is_some_and(|at| now - at > STARTS_WITHIN);
     let is_suspect = match server.state {
         Unit::Active => server.deleted.is_none(),
@@ -180,6 +184,18 @@ mod tests {
     use super::*;
     use rrecover_ssh::LocalConnection;
     use std::os::unix::fs::FileExt as _;
+
+    #[test]
+    fn the_database_of_a_server_that_keeps_exiting_is_checked_whatever_it_logs() {
+        let datastore = Datastore::Sqlite { path: "/state.db".into(), is_lost: false };
+        for (state, is_checked) in
+            [(Unit::Failed, true), (Unit::Activating, true), (Unit::Inactive, false)]
+        {
+            let server =
+                ServerFacts { state, datastore: datastore.clone(), ..ServerFacts::default() };
+            assert_eq!(suspect_database(&server, 0, false).is_some(), is_checked, "{state:?}");
+        }
+    }
 
     #[tokio::test]
     async fn a_sqlite_database_is_damaged_only_if_its_file_is() {

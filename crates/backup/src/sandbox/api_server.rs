@@ -11,6 +11,7 @@ use std::path::Path;
 use zeroize::Zeroizing;
 
 const NAME: &str = "kube-apiserver";
+const SIBLING: &str = "kube-controller-manager";
 
 /// The flags by which the process of a manifest is recognized.
 const OWN: [&str; 2] = ["advertise-address", "etcd-servers"];
@@ -57,9 +58,12 @@ pub(super) fn of_host(host: &Inspector<'_>, layout: &KubeLayout, with_keys: bool
     });
     let same = options.iter().filter(|it| SAME.contains(&&*it.0));
     let same = same.map(|(name, value)| format!("--{name}={value}"));
+    // Without its manifest, the image is that of the controller manager's release.
+    let like = layout.pod(SIBLING).filter(|_| pod.image.is_empty());
+    let image = like.map_or_else(|| pod.image.clone(), |it| it.image.replace(SIBLING, NAME));
     variables(&[
         ("program", program.unwrap_or_default()),
-        ("server_image", pod.image.clone()),
+        ("server_image", image),
         ("same", Vec::from_iter(same).join("\n")),
         ("keys", keys.unwrap_or_default()),
     ])

@@ -1,6 +1,7 @@
 //! Checks the connections between components that each run: to the API servers, and from these to etcd.
 
 use super::finding::{Fault, Pod, State};
+use super::pods::{DENIED, is_denied};
 use super::subject::Node;
 use rrecover_state::kube::edge::{BrokenEdge, OPERATOR, Stage};
 use rrecover_state::url::host_of;
@@ -39,8 +40,7 @@ pub(super) fn to_etcd(node: &Node<'_>) -> Option<State> {
 
 /// etcd takes the user from a certificate only over gRPC, so the API server's permissions show only in its log.
 fn denied_by_etcd(node: &Node<'_>) -> Option<BrokenEdge> {
-    const DENIED: &str = "etcdserver: permission denied";
-    super::pods::api_log(node).find(|line| line.contains(DENIED))?;
+    is_denied(node).then_some(())?;
     let pod = node.kube.facts.manifests_of(Pod::ApiServer.name()).next()?;
     Some(BrokenEdge {
         client: pod.name.clone(),

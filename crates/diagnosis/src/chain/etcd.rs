@@ -90,6 +90,9 @@ fn member(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<Fault> {
         node.verdict,
         MemberVerdict::StorageLost | MemberVerdict::Corrupt | MemberVerdict::ForeignCluster
     );
+    let damaged = node.etcd().filter(|it| it.stored.database_damaged);
+    let fault =
+        fault.seen(damaged.map(|it| format!("`{}/member/snap/db` is damaged", it.data.path)));
     Some(Fault {
         // The error with which a server exits is also its member's.
         independent: data_is_lost || (fault.independent && view.wanted.servers.is_empty()),

@@ -192,6 +192,14 @@ pub(super) fn error(node: &Node<'_>, pod: Pod) -> Option<String> {
         .filter(|_| !node.works(pod))
 }
 
+/// etcd's error for a user who lacks a role.
+pub(super) const DENIED: &str = "etcdserver: permission denied";
+
+/// Whether the API server has logged that etcd denies it access.
+pub(super) fn is_denied(node: &Node<'_>) -> bool {
+    api_log(node).any(|line| line.contains(DENIED))
+}
+
 pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
     let kube = node.kube;
     let (verdict, seen) = match kube.api.as_ref()? {
@@ -200,7 +208,12 @@ pub(super) fn api_server(node: &Node<'_>) -> Option<State> {
             NodeVerdict::ApiServerDown,
             format!("the API server is not ready: {} fails", api.failing.join(", ")),
         ),
-        Err(_) if kube.facts.api.admin_error.is_some() && runs(node, Pod::ApiServer) => {
+        // A server that cannot read its roles refuses every client.
+        Err(_)
+            if kube.facts.api.admin_error.is_some()
+                && runs(node, Pod::ApiServer)
+                && !is_denied(node) =>
+        {
             return Some(State::NotChecked("the API server could not be queried".to_owned()));
         }
         Err(error) => {
@@ -263,7 +276,7 @@ fn cannot_reach_itself(node: &Node<'_>) -> bool {
 }
 
 /// Returns the end of the API server's log.
-pub(super) fn api_log<'a>(node: &'a Node<'_>) -> impl Iterator<Item = &'a String> {
+fn api_log<'a>(node: &'a Node<'_>) -> impl Iterator<Item = &'a String> {
     node.kube.logs.get(Pod::ApiServer.name()).into_iter().flat_map(|log| &log.tail)
 }
 

@@ -98,7 +98,14 @@ pub fn conclude(wanted: &WantedCluster, status: &ClusterStatus, etcd: &Diagnosis
             remedy: own.or_else(|| etcd.ways.first().cloned()).unwrap_or_default(),
         }
     };
-    let consequences = chain.broken.iter().filter(|broken| {
+    // While other API servers work, one that is down need not be followed by each of its host's clients.
+    let is_implied = |client: &Broken| {
+        let is_server = |it: &Broken| it.link == Link::ApiServer && it.host == client.host;
+        matches!(client.link, Link::Edge(Pod::ControllerManager | Pod::Scheduler) | Link::Endpoint)
+            && cluster.has_api()
+            && chain.broken.iter().any(is_server)
+    };
+    let consequences = chain.broken.iter().filter(|it| !is_implied(it)).filter(|broken| {
         broken.cause.is_some_and(|at| chain.broken[at].fault.summary != broken.fault.summary)
     });
     Conclusion {

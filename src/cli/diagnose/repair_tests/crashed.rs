@@ -46,6 +46,7 @@ fn with_checkpoint(name: &str, is_torn: bool, error: &str) -> Scene {
     let mut scene = Scene::of("kubelet with an unknown flag");
     let facts = scene.facts();
     facts.kubelet.exit = Some(Exit { status: None, error: Some(error.into()) });
+    facts.inputs.state_files.clear();
     facts
         .inputs
         .state_files
@@ -175,6 +176,9 @@ fn an_unknown_error_of_every_sandbox_is_the_fault_of_the_runtime() {
 fn runc_comes_from_a_peer_and_needs_its_name_without_a_known_version() {
     let (path, mut scene) = ("/usr/sbin/runc", unstarted("CreatePodSandboxError: runc: not found"));
     scene.facts().runtime.helpers = vec!["runc".into()];
+    for host in ["node1", "node2"] {
+        scene.host(host).facts.inputs.changed.retain(|path, _| !path.ends_with("/runc"));
+    }
     let peer = &mut scene.host("node2").facts;
     peer.runtime.helpers = vec![path.into()];
     peer.inputs.changed.insert(path.into(), 1);
@@ -182,6 +186,7 @@ fn runc_comes_from_a_peer_and_needs_its_name_without_a_known_version() {
     assert_says(&scene, &["runc is missing", "-e rr_repair=/usr/sbin/runc"]);
     let with = |version: &str| {
         let mut scene = scene.clone().with_backup();
+        scene.archive().files.retain(|path| !path.ends_with("/runc"));
         let record = scene.archive().record.as_mut().unwrap();
         record.versions.insert("runc".into(), version.into());
         scene.confirming(&[])
@@ -194,6 +199,7 @@ fn runc_comes_from_a_peer_and_needs_its_name_without_a_known_version() {
 fn a_binary_that_the_probe_does_not_find_is_no_fault_without_further_evidence() {
     let mut scene = Scene::of("nothing");
     scene.facts().runtime.helpers = vec!["runc".into()];
+    scene.facts().cri.has_containers = true;
     assert_eq!(concluded(&scene).causes, []);
 }
 
