@@ -98,23 +98,31 @@ pub fn conclude(wanted: &WantedCluster, status: &ClusterStatus, etcd: &Diagnosis
             remedy: own.or_else(|| etcd.ways.first().cloned()).unwrap_or_default(),
         }
     };
-    // While other API servers work, one that is down need not be followed by each of its host's clients.
-    let is_implied = |client: &Broken| {
-        let is_server = |it: &Broken| it.link == Link::ApiServer && it.host == client.host;
-        matches!(client.link, Link::Edge(Pod::ControllerManager | Pod::Scheduler) | Link::Endpoint)
-            && cluster.has_api()
-            && chain.broken.iter().any(is_server)
-    };
-    let consequences = chain.broken.iter().filter(|it| !is_implied(it)).filter(|broken| {
-        broken.cause.is_some_and(|at| chain.broken[at].fault.summary != broken.fault.summary)
-    });
     Conclusion {
         sentence: sentence.join("; "),
         causes: summary.causes().map(cause).collect(),
-        consequences: summaries(consequences, cluster),
+        consequences: summaries(effects(chain, cluster), cluster),
         unchecked: summary.unchecked().collect(),
         next: next.into_iter().collect(),
     }
+}
+
+/// Returns the broken links that a cause explains. While other API servers work, one that is down stands for the clients
+/// on its host.
+fn effects<'a>(
+    chain: &'a Chain,
+    cluster: &KubeView<'_>,
+) -> impl Iterator<Item = &'a Broken> + Clone + use<'a> {
+    let has_api = cluster.has_api();
+    chain.broken.iter().filter(move |broken| {
+        let is_server = |it: &Broken| it.link == Link::ApiServer && it.host == broken.host;
+        let is_client = matches!(
+            broken.link,
+            Link::Edge(Pod::ControllerManager | Pod::Scheduler) | Link::Endpoint
+        );
+        broken.cause.is_some_and(|at| chain.broken[at].fault.summary != broken.fault.summary)
+            && !(has_api && is_client && chain.broken.iter().any(is_server))
+    })
 }
 
 /// Diagnoses Kubernetes; `None` if the inventory has no nodes. Pure: the time of the probe serves as the current time.
