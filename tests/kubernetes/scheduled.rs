@@ -13,8 +13,9 @@ fn image(directory: &Path) -> String {
     let program = env!("CARGO_BIN_EXE_rrecover");
     let (root, archive) = (root.display(), archive.display());
     let script = format!(
-        "mkdir {root}; cp {program} {root}/rrecover
-         for one in $(ldd {program} | grep -o '/[^ ]*'); do cp -L --parents $one {root}; done
+        "mkdir -p {root}/lib; cp {program} {root}/rrecover
+         # Only the loader is found by its path. The image has no cache that names other directories of libraries.
+         for one in $(ldd {program} | grep -o '/[^ ]*'); do cp -L --parents $one {root}; cp -L $one {root}/lib; done
          tar -C {root} -c . | docker import - {IMAGE}
          docker save {IMAGE} -o {archive}
          docker rmi {IMAGE}"
