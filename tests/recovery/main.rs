@@ -88,6 +88,7 @@ mod screen;
 mod second_etcd;
 mod secrets;
 mod selinux;
+mod server_files;
 mod servers;
 mod shared;
 mod site;

@@ -55,7 +55,11 @@ impl Host {
         let etcd_files: Vec<&str> =
             layout.files.iter().map(String::as_str).chain(named).chain(ca_key).collect();
         let start = |host: &Inspector<'_>| {
-            (host.node_files(), host.unit_files(&etcd.unit), host.saved_files())
+            let named = host.named_by_server(&etcd.unit).into_iter();
+            // Binaries are in another archive.
+            let named = named.filter(|it| !it.contains("/bin/") && !it.contains("/sbin/"));
+            let node_files = Vec::from_iter(host.node_files().into_iter().chain(named));
+            (node_files, host.unit_files(&etcd.unit), host.saved_files())
         };
         let (node_files, server_files, search) = self.inspect(&kube, "files", start).await?;
         let settings = variables(&[
@@ -161,11 +165,13 @@ impl Host {
         into: Sender<Bytes>,
     ) -> Result<(), String> {
         let layout = self.layout(etcd).await?;
-        let parts = self.inspect(kube, "programs", |host| host.with_origins(parts(host))).await?;
+        let read =
+            |host: &Inspector<'_>| (host.with_origins(parts(host)), host.packaged_services());
+        let (parts, services) = self.inspect(kube, "programs", read).await?;
         let binaries = ETCD_BINARIES.iter().filter_map(|name| layout.binaries.get(*name));
         let script = rrecover_shell::for_kubernetes(kube)
             + &self.server_layout(etcd).await?.variables()
-            + &programs_script(&parts, binaries.map(String::as_str));
+            + &programs_script(&parts, binaries.chain(&services).map(String::as_str));
         self.send(script, into).await
     }
 

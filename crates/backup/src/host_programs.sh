@@ -7,14 +7,12 @@
 
 # shellcheck disable=SC2034 # adapt_backup adds to `files`, too
 binaries='etcd etcdctl etcdutl' files='' archives=''
-other_binaries() { :; }
 adapt_backup
 
 paths() {
 	printf '%s\n' "$paths"
 	for one in $binaries; do command -v "$one"; done
 	for one in $archives; do find -L "$one" -type f 2>/dev/null; done
-	other_binaries
 }
 
 # At their own paths, optional files would replace those of the new host's system.

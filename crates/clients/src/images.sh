@@ -137,7 +137,7 @@ hosts_dir() (
 from_registry() (
 	seconds=$1 image=$2
 	shift 2
-	pid=$(unit_property containerd MainPID)
+	pid=$(systemctl show containerd --property=MainPID 2>/dev/null | cut -d = -f 2)
 	set -f
 	for one in $(grep -aiszE '^(https?|no)_proxy=' "/proc/$pid/environ" | tr -d ' ' | tr '\0' '\n'); do export "${one?}"; done
 	for one in --local --skip-metadata; do

@@ -20,6 +20,5 @@ if [ -S "${runtime_socket-}" ]; then
 	[ "$runtime" != containerd ] || export CONTAINERD_ADDRESS="$runtime_socket"
 fi
 
-unit_property() { systemctl show "$1" --property="$2" 2>/dev/null | sed -n "s/^$2=//p"; }
 # kubeadm writes the kubelet's files here, whatever the kubelet's `--root-dir`.
 kubeadm_files=/var/lib/kubelet

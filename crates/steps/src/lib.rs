@@ -57,6 +57,7 @@ mod peer_pods;
 mod restore_files;
 mod rke1;
 mod salvage;
+mod server_files;
 mod static_pod;
 #[cfg(test)]
 mod testing;

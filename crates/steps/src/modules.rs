@@ -46,6 +46,7 @@ static STEPS: &[&dyn Module] = &[
     &crate::rke1::RkeNodes,
     &crate::rke1::RkeState,
     &crate::salvage::Salvage,
+    &crate::server_files::ServerFiles,
     &crate::static_pod::StalePods,
     &crate::static_pod::StaticPod,
 ];

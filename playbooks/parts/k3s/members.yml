@@ -272,7 +272,6 @@
     # A new host gets the configuration of the server that it joins, and with it the data directory.
     own_data: "{{ cluster.layout[inventory_hostname].data_dir }}"
     near_data: "{{ cluster.layout[cluster.etcd.coordinator].data_dir }}"
-    state_dir: "{{ near_data | dirname | dirname | dirname }}"
     # As long as it is there, the host has only a part of the configuration.
     mark: /var/lib/rrecover/installing
     config: "{{ cluster.etcd.embedded.config | default('/etc/rancher/' ~ server ~ '/config.yaml') }}"
@@ -292,29 +291,10 @@
       when: service.rc != 0
       block:
         - name: List the files of the server that it joins
-          shell: |
-            property() { systemctl show {{ unit }} --property="$1" | sed -n "s/^$1=//p"; }
-            config={{ config | quote }}
-            {
-              property FragmentPath
-              property DropInPaths | tr ' ' '\n'
-              property EnvironmentFiles | sed 's/ (.*//'
-              find -L /etc/rancher/{{ server }} "$config" "$config.d" -type f ! -name {{ server }}.yaml
-              echo {{ state_dir }}/server/token
-              find -L {{ state_dir }}/agent/images {{ state_dir }}/agent/etc/containerd/*.tmpl -type f
-              PATH=$PATH:/usr/local/bin:/opt/rke2/bin command -v {{ server }}-killall.sh
-              grep -ls -e vm.panic_on_oom -e kernel.panic_on_oops /etc/sysctl.d/*.conf
-              # The binary, and the files that its arguments and its configuration name.
-              { property ExecStart; cat "$config" "$config".d/* /etc/rancher/{{ server }}/registries.yaml; } |
-                grep -oE "(^|[ =\"'[])/[^] \"',;]+" | sed 's,^[^/],,' | grep -Ev -e '^{{ state_dir }}/server/(db|tls|cred|logs)/' -e /{{ server }}.yaml
-            } 2>/dev/null | sort -u | while IFS= read -r path; do
-              case $path in /run/* | /proc/* | /var/log/* | *.log | /etc/resolv.conf | /etc/hosts) continue ;; esac
-              [ ! -f "$path" ] || echo "$path"
-            done
+          server_files:
+            unit: "{{ unit }}"
           delegate_to: "{{ cluster.etcd.coordinator }}"
           register: listed
-          changed_when: false
-          check_mode: false
 
         - name: Mark the host as being installed
           shell: mkdir -p -m 0700 {{ mark | dirname }} && touch {{ mark }}
@@ -323,18 +303,19 @@
           peer_copy:
             from: "{{ cluster.etcd.coordinator }}"
             path: "{{ item }}"
-          loop: "{{ listed.stdout_lines }}"
+          loop: "{{ listed.files }}"
           timeout: 1800
 
+        # Unlike `replace`, `sed` accepts a file in any encoding.
         - name: Set its own address and name
           shell: |
             set -e
-            for file in {{ listed.stdout_lines | select('search', '^' ~ config | regex_escape ~ '|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
+            for file in {{ listed.files | select('search', '^' ~ config | regex_escape ~ '|/systemd/|/etc/(default|sysconfig)/') | map('quote') | join(' ') }}; do
               sed -i -E -e 's/(^|[^0-9.]){{ theirs | regex_escape }}([^0-9.]|$)/\1{{ mine }}\2/g' \
                 -e "/--node-name' *.\$/{n;s/'[^']*'/'{{ inventory_hostname | lower }}'/;}" \
                 -e "s/((node-name|_NODE_NAME)[\"']?[:= ] *[\"']?)[A-Za-z0-9.-]+/\1{{ inventory_hostname | lower }}/" "$file"
             done
-            for file in {{ listed.stdout_lines | select('match', '/etc/sysctl.d/') | map('quote') | join(' ') }}; do
+            for file in {{ listed.files | select('match', '/etc/sysctl.d/') | map('quote') | join(' ') }}; do
               sysctl -q -e -p "$file" || :
             done
             systemctl daemon-reload

@@ -3,6 +3,7 @@
 use crate::collector::{Answers, Asked, all};
 use crate::member::installation::find_manifest;
 use crate::node::Adaptation;
+use crate::parts::Inspector;
 use rrecover_state::distribution::{Deployment, Distribution};
 use rrecover_state::layout::{Installation, KubeLayout, parent};
 
@@ -10,6 +11,20 @@ const CONFIG: &str = "/etc/origin";
 
 fn kubelet_units() -> &'static [&'static str] {
     Distribution::Okd3.conventions().kubelet_units
+}
+
+impl Inspector<'_> {
+    /// Returns the units, the binaries and the scripts of OpenShift 3's services, which come with packages.
+    pub fn packaged_services(&self) -> Vec<String> {
+        if !self.is("-d", CONFIG) {
+            return Vec::new();
+        }
+        let patterns = ["origin-*.service", "atomic-openshift*.service", "etcd.service"];
+        let listed = self.lines("systemctl list-unit-files --no-legend", patterns).iter();
+        let units = listed.filter_map(|it| it.split(' ').next()).map(|it| self.unit(it));
+        let files = units.flat_map(|it| [it.fragment(), it.binary()]).flatten();
+        files.chain(self.passing("-f", "/usr/local/bin/master-*")).map(str::to_owned).collect()
+    }
 }
 
 /// On masters of 3.10 and later, etcd is a static pod that is configured like a unit.

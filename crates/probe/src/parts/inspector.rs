@@ -93,7 +93,7 @@ impl<'a> Inspector<'a> {
 
     /// Whether a word from a configuration starts with a name in the root directory. Any other is no path. It may be a key
     /// in base64, which must not become an argument of a command.
-    pub(super) fn may_be_path(&self, word: &str) -> bool {
+    pub(crate) fn may_be_path(&self, word: &str) -> bool {
         let first = word.strip_prefix('/').and_then(|it| it.split('/').next());
         self.output("ls -A /").iter().any(|name| Some(name.as_str()) == first)
     }
@@ -184,7 +184,7 @@ impl<'a> Inspector<'a> {
     }
 
     /// Returns the regular files at and below these paths, through links.
-    pub(super) fn files(&self, roots: &[&str]) -> Vec<&'a str> {
+    pub(crate) fn files(&self, roots: &[&str]) -> Vec<&'a str> {
         self.find("-L", roots, "-type f")
     }
 

@@ -20,6 +20,7 @@ pub use endpoint::{HOLDER, endpoint_ports, upstreams};
 pub use inspector::{Inspector, inspect};
 pub use remains::{OWN_RULES, PINNED_LINKS, Remain};
 pub use saved_files::SavedFiles;
+pub(crate) use saved_files::mentioned;
 
 use indexmap::IndexSet;
 
@@ -93,7 +94,7 @@ impl Parts {
 }
 
 /// Whether a text matches one of the shell's `case` patterns in `patterns`, which are separated by spaces.
-fn matches_any(text: &str, patterns: &str) -> bool {
+pub(crate) fn matches_any(text: &str, patterns: &str) -> bool {
     let matches = |pattern| glob::Pattern::new(pattern).is_ok_and(|it| it.matches(text));
     patterns.split_whitespace().any(matches)
 }

@@ -198,8 +198,8 @@ impl Inspector<'_> {
 }
 
 /// Returns the absolute paths in a text, except in comments. Of a pattern, it returns the directory.
-fn mentioned(text: &str) -> impl Iterator<Item = String> {
-    let path = regex!(r#"(?:^|[=:,\[ "'])-?(/[A-Za-z0-9_][A-Za-z0-9_./+@-]*)"#);
+pub(crate) fn mentioned(text: &str) -> impl Iterator<Item = String> {
+    let path = regex!(r#"(?:^|[=:,\[ "'])-?(/\w[\w./+@~%-]*)"#);
     let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
     let paths = lines.flat_map(|it| path.captures_iter(it));
     paths.map(|it| regex!(r"/(\.?/)*").replace_all(it[1].trim_end_matches('/'), "/").into_owned())

@@ -10,11 +10,6 @@ esac
 [ ! -d "${server_root-}/server/tls" ] || server=$server_root/server
 files="$files ${server_config-} /etc/rancher /etc/systemd/system/k3s* $server/*token $server/tls $server/cred $server/manifests"
 files="$files ${server%/*}/agent/etc/containerd/*.tmpl"
-# And the files that its configuration names, such as an audit policy: it does not start without them.
-# shellcheck disable=SC2086 # patterns
-named=$(cat /etc/rancher/*/config.yaml /etc/rancher/*/config.yaml.d/* /etc/rancher/*/registries.yaml ${server_config-} /etc/systemd/system/k3s.service 2>/dev/null |
-	grep -v '^ *#' | grep -oE "[ =\"'[]/[^] \"',;]+" | cut -c 2- | grep -vE '^/(run|proc|dev|var/log)/|/s?bin/|[.]log$' || :)
-for one in $named; do [ ! -f "$one" ] || files="$files $one"; done
 binaries="$binaries k3s"
 # An offline installation has its images here. RKE2 also takes its kubelet and containerd from them.
 archives="${archives-} ${server%/*}/agent/images"

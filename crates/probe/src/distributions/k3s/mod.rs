@@ -1,5 +1,7 @@
 //! Locates a k3s or RKE2 server, and chooses its datastore in the order in which the server does.
 
+mod files;
+
 use crate::collector::{Answers, Asked, all};
 use crate::identity::Identity;
 use crate::node::binaries;
