@@ -1,5 +1,6 @@
 //! Finds the files that a server starts with.
 
+use crate::collector::Properties;
 use crate::parts::{Inspector, matches_any, mentioned};
 use crate::server::ServerLayout;
 use std::collections::BTreeSet;
@@ -18,8 +19,7 @@ impl Inspector<'_> {
         let usual = ["config.yaml", "config.yaml.d/*", "registries.yaml"]
             .map(|it| format!("{directory}/{it}"));
         let files = usual.iter().chain(&server.config).flat_map(|it| self.passing("-f", it));
-        let unit =
-            Some(unit).filter(|_| !server.root.is_empty()).map_or_default(|it| self.unit(it));
+        let unit = if server.root.is_empty() { Properties::default() } else { self.unit(unit) };
         let words = unit.command().chain(unit.binary()).chain([unit.get("Environment")]);
         let texts = Vec::from_iter(files.map(|it| self.text(it)).chain(words.map(str::to_owned)));
         let named = texts.iter().flat_map(|it| mentioned(it));
