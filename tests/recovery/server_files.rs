@@ -7,17 +7,18 @@ use rrecover_lab::{EtcdVersion, Spec};
 const SERVER: &str = r#"root=/var/lib/rancher/k3s
 mkdir -p /etc/rancher/k3s/config.yaml.d /etc/rancher/agent /srv/prüfung $root/server/tls $root/agent/images
 touch /usr/local/bin/k3s /usr/local/bin/k3s-killall.sh /etc/systemd/system/k3s.service.env /etc/rancher/k3s/k3s.yaml \
-    /srv/prüfung/audit.yaml /srv/audit.log /srv/unused /srv/oidc.crt /srv/machine.json \
-    $root/server/token $root/server/tls/server-ca.crt $root/agent/images/all.tar
+    /srv/prüfung/audit.yaml /srv/audit.log /srv/unused /srv/token:2027 /srv/oidc.crt /srv/machine.json \
+    /srv/proxy.crt /etc/ssl/certs/ca-certificates.crt $root/server/token $root/server/tls/server-ca.crt $root/agent/images/all.tar
 echo 'connectionInfoFile: /srv/machine.json' >/etc/rancher/agent/config.yaml
 echo "etcd-cafile: $root/server/tls/server-ca.crt" >/etc/rancher/k3s/config.yaml
-printf '%s\n' '# token-file: /srv/unused' 'kube-apiserver-arg:' '- audit-log-path=/srv/audit.log' \
+printf '%s\n' '# token-file: /srv/unused' 'token-file: /srv/token:2027' 'kube-apiserver-arg:' '- audit-log-path=/srv/audit.log' \
     '- "audit-policy-file=/srv/prüfung/audit.yaml"' >/etc/rancher/k3s/config.yaml.d/audit.yaml
 echo 'vm.panic_on_oom=0' >/etc/sysctl.d/90-kubelet.conf
 cat >/etc/systemd/system/k3s.service <<'END'
 [Service]
 EnvironmentFile=-/etc/systemd/system/k3s.service.env
 EnvironmentFile=-/etc/default/k3s
+Environment=SSL_CERT_FILE=/etc/ssl/certs/ca-certificates.crt PROXY_CA=/srv/proxy.crt
 ExecStartPre=-/bin/sh -c :
 ExecStart=/usr/local/bin/k3s \
     server \
@@ -48,7 +49,9 @@ async fn the_files_of_a_stand_in_for_k3s_are_listed() {
         "/etc/systemd/system/k3s.service",
         "/etc/systemd/system/k3s.service.env",
         "/srv/oidc.crt",
+        "/srv/proxy.crt",
         "/srv/prüfung/audit.yaml",
+        "/srv/token:2027",
         "/usr/local/bin/k3s",
         "/usr/local/bin/k3s-killall.sh",
         "/var/lib/rancher/k3s/agent/images/all.tar",

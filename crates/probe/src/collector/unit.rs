@@ -67,10 +67,15 @@ impl<'a> Properties<'a> {
         self.get("MainPID").parse().ok().filter(|pid| *pid != 0)
     }
 
-    /// The path of the binary or script that the unit starts.
+    /// The path of the binary or script that the unit starts first.
     pub fn binary(self) -> Option<&'a str> {
-        let mut paths = self.all("ExecStart").filter_map(|it| it.strip_prefix("{ path="));
-        paths.find(|it| it.starts_with('/'))?.split(' ').next()
+        self.binaries().next()
+    }
+
+    /// The paths of all that it starts.
+    pub(crate) fn binaries(self) -> impl Iterator<Item = &'a str> {
+        let paths = self.all("ExecStart").filter_map(|it| it.strip_prefix("{ path="));
+        paths.filter(|it| it.starts_with('/')).filter_map(|it| it.split(' ').next())
     }
 
     /// The words of the commands that the unit starts. systemd shows them without quotes.

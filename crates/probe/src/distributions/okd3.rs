@@ -22,7 +22,7 @@ impl Inspector<'_> {
         let patterns = ["origin-*.service", "atomic-openshift*.service", "etcd.service"];
         let listed = self.lines("systemctl list-unit-files --no-legend", patterns).iter();
         let units = listed.filter_map(|it| it.split(' ').next()).map(|it| self.unit(it));
-        let files = units.flat_map(|it| [it.fragment(), it.binary()]).flatten();
+        let files = units.flat_map(|it| it.binaries().chain(it.fragment()));
         files.chain(self.passing("-f", "/usr/local/bin/master-*")).map(str::to_owned).collect()
     }
 }

@@ -20,7 +20,7 @@ pub use endpoint::{HOLDER, endpoint_ports, upstreams};
 pub use inspector::{Inspector, inspect};
 pub use remains::{OWN_RULES, PINNED_LINKS, Remain};
 pub use saved_files::SavedFiles;
-pub(crate) use saved_files::mentioned;
+pub(crate) use saved_files::{is_of_system, mentioned};
 
 use indexmap::IndexSet;
 

@@ -136,7 +136,7 @@ impl Inspector<'_> {
             format!("{path}.").starts_with(&format!("{log}."))
                 || path.starts_with(&format!("{stem}-20"))
         });
-        if is_log || !self.may_be_path(path) || matches_any(&format!("{path}/"), NOT_OF_SITE) {
+        if is_log || !self.may_be_path(path) || is_of_system(path) {
             return false;
         }
         let is_binary = self.is("-f", path) & self.is("-x", path) & !self.has_text(path);
@@ -197,12 +197,22 @@ impl Inspector<'_> {
     }
 }
 
-/// Returns the absolute paths in a text, except in comments. Of a pattern, it returns the directory.
+/// Returns what may be absolute paths in a text, except in comments. Of a pattern, it returns the directory.
 pub(crate) fn mentioned(text: &str) -> impl Iterator<Item = String> {
-    let path = regex!(r#"(?:^|[=:,\[ "'])-?(/\w[\w./+@~%-]*)"#);
+    // A character such as `:` may end a path, or be part of it.
+    let forms = [
+        regex!(r#"(?:^|[=:,\[ "'])-?(/\w[\w./+@-]*)"#),
+        regex!(r#"(?:^|[=:,\[ "'])-?(/\w[^\s"',;*\]]*)"#),
+    ];
     let lines = text.lines().filter(|it| !it.trim_start().starts_with('#'));
-    let paths = lines.flat_map(|it| path.captures_iter(it));
+    let paths =
+        lines.flat_map(move |line| forms.into_iter().flat_map(move |it| it.captures_iter(line)));
     paths.map(|it| regex!(r"/(\.?/)*").replace_all(it[1].trim_end_matches('/'), "/").into_owned())
+}
+
+/// Whether a path belongs to the operating system or the machine, or is in the archive of binaries.
+pub(crate) fn is_of_system(path: &str) -> bool {
+    matches_any(&format!("{path}/"), NOT_OF_SITE)
 }
 
 /// Returns the path that `target` means in a directory, without following links.

@@ -1,7 +1,6 @@
 //! Finds the files that a server starts with.
 
-use crate::collector::Properties;
-use crate::parts::{Inspector, matches_any, mentioned};
+use crate::parts::{Inspector, is_of_system, matches_any, mentioned};
 use crate::server::ServerLayout;
 use std::collections::BTreeSet;
 
@@ -19,10 +18,12 @@ impl Inspector<'_> {
         let usual = ["config.yaml", "config.yaml.d/*", "registries.yaml"]
             .map(|it| format!("{directory}/{it}"));
         let files = usual.iter().chain(&server.config).flat_map(|it| self.passing("-f", it));
-        let unit = if server.root.is_empty() { Properties::default() } else { self.unit(unit) };
-        let words = unit.command().chain(unit.binary()).chain([unit.get("Environment")]);
-        let texts = Vec::from_iter(files.map(|it| self.text(it)).chain(words.map(str::to_owned)));
-        let named = texts.iter().flat_map(|it| mentioned(it));
+        let unit = self.unit(if server.root.is_empty() { super::K3S } else { unit });
+        let words = unit.command().chain(unit.binaries()).map(str::to_owned);
+        let texts = Vec::from_iter(files.map(|it| self.text(it)).chain(words));
+        // A variable may name the system's CA bundle.
+        let of_variables = mentioned(unit.get("Environment")).filter(|it| !is_of_system(it));
+        let named = texts.iter().flat_map(|it| mentioned(it)).chain(of_variables);
         let named = named.filter(|it| !matches_any(it, "/run/* /proc/* /var/log/* *.log"));
         named.filter(|it| self.may_be_path(it) && self.is("-f", it)).collect()
     }
