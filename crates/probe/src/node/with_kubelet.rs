@@ -12,12 +12,6 @@ use rrecover_state::kube::own_state::{Kind, StateFile, Stops};
 use rrecover_state::kube::service::Service;
 use rrecover_state::layout::KubeLayout;
 
-/// Returns the paths in a manifest, except in the values of variables: a secret in base64 may look like one, and would
-/// become part of a script.
-fn named_by(manifest: &PodManifest) -> impl Iterator<Item = String> {
-    manifest.text.lines().filter(|it| !it.contains("value:")).flat_map(paths_in)
-}
-
 /// Returns what the kubelet and the static pods depend on. `prefix` starts the namespaces of a distribution's pods.
 pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<NodeFacts> {
     let (errors, pods, stops) =
@@ -35,7 +29,9 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<N
     let system = system(host, layout, cri.as_ref().map(|it| it.1).map_err(|it| *it));
 
     // The files that are known are fetched even while a service is pending. The result waits for all of them.
-    let of_saved = saved.iter().flatten().flat_map(|it| named_by(it).chain([it.path.clone()]));
+    let named_by = |it: &PodManifest| Vec::from_iter(paths_in(&it.searchable()));
+    let of_saved =
+        saved.iter().flatten().flat_map(|it| [named_by(it), vec![it.path.clone()]].concat());
     let files = Inputs {
         services: of_kubelet.iter().chain(&of_runtime).collect(),
         others: of_saved.chain(layout.paths_of_pods()).chain([layout.admin_conf()]).collect(),

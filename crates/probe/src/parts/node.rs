@@ -71,7 +71,8 @@ impl Inspector<'_> {
         let lines = self.lines("grep -rhsoI ^[^#]*\"/[^#\"]*\"", configuration).iter();
         let quoted = lines.flat_map(|it| regex!(r#""/[^"]*""#).find_iter(it));
         let named = layout.runtime_files.iter().map(String::as_str);
-        for pattern in named.chain(quoted.map(|it| it.as_str().trim_matches('"'))) {
+        let quoted = quoted.map(|it| it.as_str().trim_matches('"'));
+        for pattern in named.chain(quoted.filter(|it| self.may_be_path(it))) {
             let executable = self.passing("-x", pattern);
             for path in self.passing("-f", pattern) {
                 if matches_any(path, "*.toml *.json *.conf") {

@@ -5,6 +5,7 @@ use super::last_ran::PodSpec;
 use super::last_ran::pod::{flags, items, text};
 use super::last_ran::secrets::shown_value;
 use indexmap::IndexMap;
+use regex::regex;
 use serde::{Deserialize, Serialize, Serializer};
 
 /// A static pod manifest. Only the first container is described.
@@ -82,6 +83,15 @@ impl PodManifest {
         paths.filter_map(|(name, path)| Some((name, self.on_host(path)?))).collect()
     }
 
+    /// Returns the text in which to look for paths. It lacks the values of variables, except etcd's paths: a secret may look
+    /// like a path, and would become an argument of a command.
+    pub fn searchable(&self) -> String {
+        let value = regex!(r#"\bvalue"?\s*: *("(?:[^"\\]|\\.)*"|.*)"#);
+        let of_damaged = || value.replace_all(&self.text, "").into_owned();
+        let text = self.spec.as_ref().map_or_else(of_damaged, PodSpec::without_variables);
+        self.env.values().flatten().fold(text, |text, path| text + " " + path)
+    }
+
     /// Returns the host's path of each file that a flag tells the process to read.
     pub fn inputs_on_host(&self) -> impl Iterator<Item = String> {
         self.inputs().filter_map(|(_, path)| self.on_host(path))
@@ -125,5 +135,26 @@ impl PodSpec {
     /// Returns etcd's data directory on the host.
     pub fn data_dir(&self) -> Option<String> {
         Some(self.summary().etcd_paths().get("ETCD_DATA_DIR")?.trim_end_matches('/').to_owned())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_value_of_a_variable_is_not_searched_for_paths() {
+        let block = "kind: Pod\nmetadata: {name: a}\nspec:\n  containers:\n  - image: a\n    args: [/srv/file]\n    \
+                     env:\n    - name: A\n      value: |\n        /secret\n";
+        let damaged = [
+            "- /srv/file\n\tenv:\n- value: x9!/secret\n",
+            r#"{"env": [{"value": "a\"/secret"}], "args": ["/srv/file""#,
+        ];
+        for text in damaged.into_iter().chain([block]) {
+            let spec = PodSpec::parse(text);
+            assert_eq!(spec.is_some(), text == block);
+            let found = PodManifest { text: text.into(), spec, ..Default::default() }.searchable();
+            assert!(found.contains("/srv/file") && !found.contains("/secret"), "{found}");
+        }
     }
 }

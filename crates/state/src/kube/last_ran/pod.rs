@@ -81,6 +81,18 @@ impl PodSpec {
             .map(|it| text(&it["image"]))
     }
 
+    /// Returns the pod as JSON, without the environment of its containers.
+    pub(crate) fn without_variables(&self) -> String {
+        let mut pod = self.0.clone();
+        for list in ["/spec/containers", "/spec/initContainers"] {
+            let containers = pod.pointer_mut(list).and_then(Value::as_array_mut);
+            for container in containers.into_iter().flatten().filter_map(Value::as_object_mut) {
+                container.remove("env");
+            }
+        }
+        pod.to_string()
+    }
+
     /// Whether the kubelet starts a container again, however it has ended.
     pub(crate) fn always_restarts(&self) -> bool {
         ["", "Always"].contains(&text(&self.0["spec"]["restartPolicy"]))

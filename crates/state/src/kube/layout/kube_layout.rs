@@ -259,7 +259,8 @@ impl KubeLayout {
     pub fn paths_of_pods(&self) -> Vec<String> {
         let is_plain = |it: char| it.is_ascii_alphanumeric() || "_./+@-".contains(it);
         let of_pod = |pod: &PodManifest| -> Vec<String> {
-            let words = pod.text.split(|it| !is_plain(it)).chain([&*pod.path]).map(str::to_owned);
+            let text = pod.searchable();
+            let words = text.split(|it| !is_plain(it)).chain([&*pod.path]).map(str::to_owned);
             let is_path =
                 |word: &String| word.len() > 1 && word.starts_with('/') && !word.starts_with("//");
             words
