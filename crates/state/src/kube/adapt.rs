@@ -1,7 +1,7 @@
 //! Tells kinds of files apart by their paths, and adapts their text to a host.
 
 use indexmap::IndexMap;
-use regex::Regex;
+use regex::bytes::Regex;
 
 pub fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
@@ -41,12 +41,17 @@ pub fn other_half(path: &str) -> Option<String> {
 
 /// Removes a flag with its value from command lines and variables.
 pub fn without_flag(text: &str, flag: &str) -> Result<String, String> {
+    String::from_utf8(bytes_without_flag(text.as_bytes(), flag)?).map_err(|it| it.to_string())
+}
+
+/// The same in any encoding that extends ASCII.
+pub fn bytes_without_flag(text: &[u8], flag: &str) -> Result<Vec<u8>, String> {
     let flag = regex::escape(flag);
     let value = r#"=[^\s"']*|[ \t]+[^\s"'$\\-][^\s"']*"#;
     let pattern = Regex::new(&format!(
-        r#"(?m)(?:[ \t]+|(?<before>^|["'=]))--?{flag}(?:{value})?(?<after>[\s"']|$)"#
+        r#"(?m-u)(?:[ \t]+|(?<before>^|["'=]))--?{flag}(?:{value})?(?<after>[\s"']|$)"#
     ));
-    Ok(pattern.map_err(|error| error.to_string())?.replace_all(text, "$before$after").into_owned())
+    Ok(pattern.map_err(|error| error.to_string())?.replace_all(text, b"$before$after").into_owned())
 }
 
 /// Replaces the peer's names and addresses, the keys of `replace`, with the host's own.

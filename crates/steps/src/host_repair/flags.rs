@@ -5,7 +5,7 @@ use super::restore::install;
 use crate::static_pod::set_arguments;
 use crate::{ModuleError, Outcome, diff, peer_copy};
 use indexmap::IndexMap;
-use rrecover_state::kube::adapt::without_flag;
+use rrecover_state::kube::adapt::bytes_without_flag;
 
 pub(super) async fn set(
     task: Task<'_>,
@@ -13,8 +13,9 @@ pub(super) async fn set(
     flags: &IndexMap<String, Option<String>>,
 ) -> Result<Outcome, ModuleError> {
     let flags = Vec::from_iter(flags.clone());
-    edit(task, &[path.to_owned()], |text| {
-        set_arguments(text, &flags).map_err(|error| error.to_string())
+    edit(task, &[path.to_owned()], |bytes| {
+        let text = str::from_utf8(bytes).map_err(|_| "it is not UTF-8 text")?;
+        set_arguments(text, &flags).map(String::into_bytes).map_err(|error| error.to_string())
     })
     .await
 }
@@ -24,7 +25,7 @@ pub(super) async fn remove(
     paths: &[String],
     flag: &str,
 ) -> Result<Outcome, ModuleError> {
-    let outcome = edit(task, paths, |text| without_flag(text, flag)).await?;
+    let outcome = edit(task, paths, |bytes| bytes_without_flag(bytes, flag)).await?;
     if outcome.changed {
         return Ok(outcome);
     }
@@ -37,16 +38,17 @@ pub(super) async fn remove(
 async fn edit(
     task: Task<'_>,
     paths: &[String],
-    change: impl Fn(&str) -> Result<String, String>,
+    change: impl Fn(&[u8]) -> Result<Vec<u8>, String>,
 ) -> Result<Outcome, ModuleError> {
     let (mut changed, mut diffs) = (Vec::new(), String::new());
     for path in paths {
         let Some(file) = peer_copy::look(task.context, path).await? else { continue };
-        let before = peer_copy::read(task.context, path).await?;
+        let before = peer_copy::read_bytes(task.context, path).await?;
         let after = change(&before)
             .map_err(|why| ModuleError::Failed(format!("{path} cannot be changed: {why}")))?;
         if after != before {
-            diffs += &diff::lines(path, &before, &after);
+            let [old, new] = [&before, &after].map(|it| String::from_utf8_lossy(it));
+            diffs += &diff::lines(path, &old, &new);
             install(task, path, after, &file).await?;
             changed.push(path.as_str());
         }

@@ -141,7 +141,7 @@ async fn extract(task: Task<'_>, archive: &str, path: &str) -> Result<(), Module
 pub(super) async fn install(
     task: Task<'_>,
     path: &str,
-    text: String,
+    text: impl Into<Vec<u8>>,
     like: &Seen,
 ) -> Result<(), ModuleError> {
     let context = task.context;

@@ -147,13 +147,13 @@ fn a_flag_is_removed_with_its_value_and_nothing_else() {
 async fn a_rollback_reverts_one_repair_and_keeps_the_one_before_it() {
     let scratch = tempfile::tempdir().unwrap();
     let (context, path) = (context("here", scratch.path()), scratch.path().join("flags"));
-    fs::write(&path, "ARGS=--a --b --c").unwrap();
+    fs::write(&path, b"# Latin-1: \xe4\nARGS=--a --b --c").unwrap();
     let without = |flag: &str| json!({"kind": "remove_flag", "paths": [path], "flag": flag});
     for fix in [without("b"), without("c"), json!({"kind": "revert", "of": without("c")})] {
         let args = json!({"fix": fix, "remote_dir": scratch.path().join("kept")});
         task(&context, "host_repair", args).await.unwrap();
     }
-    assert_eq!(fs::read_to_string(&path).unwrap(), "ARGS=--a --c");
+    assert_eq!(fs::read(&path).unwrap(), b"# Latin-1: \xe4\nARGS=--a --c");
 }
 
 /// A script stands in for `systemctl`.

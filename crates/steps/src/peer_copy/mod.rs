@@ -232,11 +232,14 @@ pub(super) async fn carry(
     Ok(digest)
 }
 
+/// Reads a file.
+pub(super) async fn read_bytes(context: &Context, path: &str) -> Result<Vec<u8>, ModuleError> {
+    Ok(context.must(&format!("reading {path}"), format!("cat -- {}", quote(path))).await?.stdout)
+}
+
 /// Reads a text file.
 pub(super) async fn read(context: &Context, path: &str) -> Result<String, ModuleError> {
-    let output =
-        context.must(&format!("reading {path}"), format!("cat -- {}", quote(path))).await?;
-    String::from_utf8(output.stdout)
+    String::from_utf8(read_bytes(context, path).await?)
         .map_err(|_| ModuleError::Failed(format!("{path} is not UTF-8 text; nothing was changed")))
 }
 
@@ -244,10 +247,10 @@ pub(super) async fn read(context: &Context, path: &str) -> Result<String, Module
 pub(super) async fn write(
     target: &Context,
     path: &str,
-    text: String,
+    text: impl Into<Vec<u8>>,
     like: &Seen,
 ) -> Result<(), ModuleError> {
-    let (place, input) = (place(target, path, like).await?, Input::Bytes(text.into()));
+    let (place, input) = (place(target, path, like).await?, Input::Bytes(text.into().into()));
     let written =
         files::upload(&*target.connection, target.run_as.clone(), input, &place, target.deadline);
     written.await.map(drop).map_err(file_error)
