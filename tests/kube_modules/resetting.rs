@@ -95,6 +95,20 @@ async fn a_host_that_leaves_keeps_what_cannot_be_made_anew() {
     clients_of_runtimes_are_asked(&node).await;
 }
 
+slow!(a_linked_directory_is_emptied_and_a_volume_of_any_name_is_unmounted);
+
+async fn a_linked_directory_is_emptied_and_a_volume_of_any_name_is_unmounted() {
+    let node = Node(Container::boot("reset-linked", &[]).await);
+    node.sh(NODE).await;
+    node.sh(r#"mv /etc/kubernetes /srv/; ln -s /srv/kubernetes /etc/
+        volume=/var/lib/kubelet/pods/c/$(printf 'donn\351es'); mkdir "$volume"; mount --bind /srv/gold "$volume""#)
+        .await;
+    let outcome = node.reset(&json!({"node": "w1"})).await;
+    assert!(!outcome.failed, "{}", outcome.msg);
+    let left = "ls -A /etc/kubernetes/; grep -a kubelet /proc/self/mountinfo; cat /srv/gold/file";
+    assert_eq!(node.sh(left).await.trim(), "gold");
+}
+
 async fn only_the_right_host_is_reset(node: &Node) {
     let said = node.refused(json!({"node": "w10"})).await;
     assert!(

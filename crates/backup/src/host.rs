@@ -2,6 +2,7 @@
 
 use super::images::Export;
 use bytes::Bytes;
+use rrecover_base::quote_printed;
 use rrecover_probe as probe;
 use rrecover_probe::ProbeLimits;
 use rrecover_probe::parts::{Inspector, Parts, SAVED_PARTS, inspect};
@@ -85,7 +86,9 @@ impl Host {
             found.paths.iter().flat_map(|it| it.match_indices('/').map(|(at, _)| &it[..at]));
         let above = above.filter(|it| !["", "/tmp"].contains(it)).map(|it| format!("{it}/.\n"));
         let named: String = found.paths.iter().map(|it| format!("{it}\n")).chain(above).collect();
-        let archive = Command::new(script + "archive").whole_stdin(Input::Bytes(named.into()));
+        let more = found.undecodable.iter().map(|it| format!("find {}; ", quote_printed(it)));
+        let script = format!("{script}{{ cat; {}}} | archive", String::from_iter(more));
+        let archive = Command::new(script).whole_stdin(Input::Bytes(named.into()));
         self.run(archive.stdout(Sink::Pieces(into))).await.map(|_| found.unsaved)
     }
 
@@ -271,6 +274,7 @@ mod tests {
         printf 'kind: EncryptionConfiguration\n- kms: {}\n' >srv/keys/2.yaml; ln -s 2.yaml srv/keys/keys.yaml; ln -s srv/keys enc
         printf '%s\n' "kubeConfigFile: $PWD/far/webhook" " # $PWD/far/old" /etc/shadow "$PWD//enc/./2.yaml" >admission/main
         for file in far/webhook far/old far/linked audit/policy audit/events data/member/db; do echo x >$file; done
+        latin=srv/keys/$(printf 'cl\351s'); mkdir "$latin"; echo x >"$latin/tls.key"
         ln -s far hop; ln -s ../hop/linked k/linked
         cat >k/manifests/api.yaml <<END
 {"kind": "Pod", "apiVersion": "v1", "metadata": {"name": "kube-apiserver"}, "spec": {"containers": [{"name": "a", "image": "a",
@@ -312,7 +316,8 @@ END"#;
         }
         assert!(
             shell(
-                r#"mkdir new; tar -C new -xpf saved.tar; [ "$(stat -c %a "new$PWD/far")" = 700 ]"#
+                r#"mkdir new; tar -C new -xpf saved.tar; [ "$(stat -c %a "new$PWD/far")" = 700 ]
+                   test -f "new$PWD"/srv/keys/cl*s/tls.key"#
             )
             .success()
         );

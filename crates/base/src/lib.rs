@@ -33,6 +33,11 @@ pub fn quote(text: &str) -> String {
     format!("'{}'", text.replace('\'', r"'\''"))
 }
 
+/// Like [`quote`], for a path that a host has printed. A wildcard takes the place of bytes that were not UTF-8.
+pub fn quote_printed(path: &str) -> String {
+    Vec::from_iter(path.split(char::REPLACEMENT_CHARACTER).map(quote)).join("*")
+}
+
 #[cfg(test)]
 mod tests {
     use super::quote;

@@ -258,7 +258,8 @@ impl Inspector<'_> {
             let is_fixed =
                 (path == NETWORKS) | self.is("-L", path) | points.iter().any(|it| it == path);
             let stays = is_fixed & self.is("-d", path);
-            self.holds(path).then(|| Remain::Files { path: path.to_owned(), stays })
+            let content = format!("{path}{}", if stays { "/" } else { "" });
+            self.holds(&content).then(|| Remain::Files { path: path.to_owned(), stays })
         };
         paths.filter_map(found).collect()
     }

@@ -35,6 +35,8 @@ pub struct SavedFiles {
     pub paths: BTreeSet<String>,
     /// A description of each thing that the host needs, but that cannot be saved.
     pub unsaved: BTreeSet<String>,
+    /// The entries of saved directories whose names are not UTF-8. Only the host can find them again.
+    pub undecodable: BTreeSet<String>,
     /// The paths that are inspected next.
     next: BTreeSet<String>,
 }
@@ -66,6 +68,7 @@ impl SavedFiles {
             self.next = &found.next - &seen;
             self.paths.append(&mut found.paths);
             self.unsaved.append(&mut found.unsaved);
+            self.undecodable.append(&mut found.undecodable);
         }
         Ok(self)
     }
@@ -156,6 +159,8 @@ impl Inspector<'_> {
             found.next.insert(resolved(parent(path), &self.link(path)));
             found.next.extend(self.lines("readlink -f --", [path]).iter().cloned());
         } else if is_directory {
+            let is_undecodable = |it: &&String| it.contains(char::REPLACEMENT_CHARACTER);
+            found.undecodable.extend(entries.iter().filter(is_undecodable).cloned());
             found.next.extend(entries);
         } else if !file.is_file() {
             return;

@@ -1,6 +1,6 @@
 //! Says how each of a node's remains is removed, in words and as a command.
 
-use rrecover_base::quote;
+use rrecover_base::{quote, quote_printed};
 use rrecover_clients::kubectl::quoted;
 use rrecover_probe::parts::{OWN_RULES, PINNED_LINKS, Remain};
 use rrecover_state::kube::adapt::file_name;
@@ -45,7 +45,7 @@ fn removal(remain: &Remain) -> (String, String) {
         ),
         Remain::Process(pid, name) => (format!("kill process {pid} ({name})"), pid.to_string()),
         Remain::Mount(path) => {
-            (format!("unmount {path}"), format!("timeout -k 5 20 umount {}", quote(path)))
+            (format!("unmount {path}"), format!("timeout -k 5 20 umount {}", quote_printed(path)))
         }
         Remain::State { path, has_mounts: false } => (format!("remove {path}"), remove(path)),
         Remain::State { path, has_mounts: true } => (
