@@ -115,11 +115,13 @@ fn needs(store: &Store, scan: &Scan, tree: &Tree) -> Quality {
 /// Returns the position of the last record from which a replay can start, and the index of its entry. It precedes any
 /// record that the log should have and lacks, because that record is damaged.
 fn anchor(store: &Store, log: &Log, root: &Root, records: &[RecordId]) -> Option<(usize, u64)> {
+    let records = records.iter().map(|id| &store.records[*id]).enumerate();
+    let records = records.filter(|(_, it)| it.revision.main >= root.compacting && !it.is_deletion);
+    // A record from before the log may equal a later put by chance. It then precedes the record of an earlier put.
+    let logged = records.clone().filter_map(|(at, it)| Some(((*log.puts.get(&it.digest)?)?, at)));
+    let (_, first) = logged.min()?;
     let mut anchor = None;
-    for (position, record) in records.iter().map(|id| &store.records[*id]).enumerate() {
-        if record.revision.main < root.compacting || record.is_deletion {
-            continue;
-        }
+    for (position, record) in records.skip_while(|(at, _)| *at < first) {
         match log.puts.get(&record.digest) {
             Some(Some(index)) => anchor = Some((position, *index)),
             None if anchor.is_some() => break,

@@ -252,6 +252,31 @@ fn a_whole_log_suffices_unless_it_starts_with_a_restore_which_needs_a_copy() {
     assert!(exact_source(&last, &[], Some(&copy.database)).is_some());
 }
 
+/// k3s writes some of its keys again at each start, with the same values.
+#[test]
+fn a_record_from_before_the_log_may_equal_a_later_put() {
+    let (bin, directory) = (programs(newest_etcd()), tempfile::tempdir().unwrap());
+    let put = |data: &Path, keys: [&str; 3]| {
+        let server = Server::start(&bin, data);
+        for key in keys {
+            server.call("kv/put", &json!({"key": encoded(key)}));
+        }
+        // A defragmentation commits.
+        server.call("maintenance/defragment", &json!({}));
+        server.keys()
+    };
+    let data = directory.path();
+    put(data, ["same", "old", "older"]);
+    // Like a member that has joined, this one has a log that starts after the records in its database.
+    let restore = "snapshot restore member/snap/db --skip-hash-check --data-dir=restored";
+    let mut tool = Command::new(bin.join("etcdutl"));
+    assert!(tool.current_dir(data).args(restore.split(' ')).output().unwrap().status.success());
+    let data = data.join("restored");
+    let keys = put(&data, ["new", "same", "newer"]);
+    assert_eq!(salvage(&data, None).unwrap().doubt, None);
+    assert_eq!(read(&data).0, keys);
+}
+
 #[test]
 fn a_deletion_after_the_end_of_a_cut_log_holds() {
     let (bin, directory) = (programs(newest_etcd()), tempfile::tempdir().unwrap());
