@@ -255,6 +255,13 @@ fn an_etcd_that_runs_with_its_defaults_has_its_lost_file_as_the_cause() {
 }
 
 #[test]
+fn a_garbled_sqlite_database_is_named_whatever_the_server_logs() {
+    let is_garbled = |it: &Judged| it.recording.fault.ends_with("state.db garbled");
+    let is_named = |it: &Judged| it.conclusion.causes[0].summary.contains("SQLite database");
+    assert_eq!(count(is_garbled, is_named), (1, 0));
+}
+
+#[test]
 fn an_api_server_that_etcd_denies_is_down_although_it_refuses_the_administrator() {
     let is_denied = |it: &Judged| it.recording.fault == "apiserver with a wrong permission";
     let is_down =
