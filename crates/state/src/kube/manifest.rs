@@ -40,6 +40,20 @@ fn without_secrets<S: Serializer>(
     to.collect_map(flags.iter().map(|(name, value)| (name, shown_value(name, value))))
 }
 
+/// Removes the value of each key `value` from YAML or JSON that does not parse, with the lines that continue it.
+fn without_values(text: &str) -> String {
+    let value = regex!(r#"\bvalue"?\s*: *("(?:[^"\\]|\\.)*"|.*)"#);
+    let mut column = None;
+    let lines = text.lines().filter_map(|line| {
+        let indentation = line.find(|it: char| !it.is_whitespace())?;
+        column.is_none_or(|of_key| indentation <= of_key).then(|| {
+            column = value.find(line).map(|it| it.start());
+            value.replace_all(line, "")
+        })
+    });
+    Vec::from_iter(lines).join("\n")
+}
+
 impl PodManifest {
     /// Returns the image's tag, such as `v1.36.3`.
     pub fn tag(&self) -> &str {
@@ -86,8 +100,7 @@ impl PodManifest {
     /// Returns the text in which to look for paths. It lacks the values of variables, except etcd's paths: a secret may look
     /// like a path, and would become an argument of a command.
     pub fn searchable(&self) -> String {
-        let value = regex!(r#"\bvalue"?\s*: *("(?:[^"\\]|\\.)*"|.*)"#);
-        let of_damaged = || value.replace_all(&self.text, "").into_owned();
+        let of_damaged = || without_values(&self.text);
         let text = self.spec.as_ref().map_or_else(of_damaged, PodSpec::without_variables);
         self.env.values().flatten().fold(text, |text, path| text + " " + path)
     }
@@ -148,6 +161,7 @@ mod tests {
                      env:\n    - name: A\n      value: |\n        /secret\n";
         let damaged = [
             "- /srv/file\n\tenv:\n- value: x9!/secret\n",
+            "\t:\n- value: |\n    a\n\n    /secret\n- value:\n    /secret\n  args: [/srv/file]\n",
             r#"{"env": [{"value": "a\"/secret"}], "args": ["/srv/file""#,
         ];
         for text in damaged.into_iter().chain([block]) {
