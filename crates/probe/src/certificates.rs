@@ -156,7 +156,12 @@ pub(crate) fn is_key_of(host: &Answers, key: &str, files: &[&str]) -> Asked<bool
     };
     let public =
         Run::of(openssl).with(["pkey", "-passin", "pass:", "-pubout", "-in", key]).untimed();
-    let public = exists.and_then(|_| host.run(public))?.lines.join("\n");
+    let output = exists.and_then(|_| host.run(public))?;
+    // With any other status, openssl has not looked at the key.
+    if !matches!(output.status, Some(0 | 1)) {
+        return exists;
+    }
+    let public = output.lines.join("\n");
     let public = SubjectPublicKeyInfoDer::from_pem_slice(public.as_bytes()).ok();
     let public = public
         .and_then(|it| SubjectPublicKeyInfoOwned::from_der(&it).ok())

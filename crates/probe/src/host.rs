@@ -90,7 +90,7 @@ impl Service {
             member::crash(host, etcd, &layout.kubernetes_or(declared), state)?.map(|it| it.error);
         let is_panic =
             crash.as_ref().is_some_and(|it| it.starts_with("panic: ") || it.contains(": fault"));
-        let lines = lines?;
+        let (lines, [slow_disk, slow_disk_now]) = (lines?, slow_disk?);
         Ok(Self {
             state,
             running_for: age?.and_then(|it| it.try_into().ok()),
@@ -100,7 +100,8 @@ impl Service {
             log: LogFacts {
                 crash,
                 signs: log::signs(&lines),
-                slow_disk: slow_disk?,
+                slow_disk,
+                slow_disk_now,
                 served_other_data: false,
             },
         })

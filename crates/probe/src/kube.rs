@@ -19,7 +19,7 @@ use rrecover_state::kube::endpoint::etcd_endpoints;
 use rrecover_state::kube::facts::{EdgeFacts, KubeadmFacts};
 use rrecover_state::kube::paths::KubePaths;
 use rrecover_state::kube::status::KubeHost;
-use rrecover_state::layout::KubeLayout;
+use rrecover_state::layout::{KubeLayout, Located};
 use rrecover_state::paths::EtcdPaths;
 use std::time::Duration;
 
@@ -121,6 +121,8 @@ impl<'a> Kubernetes<'a> {
         facts.inputs.encryption_keys = keys?.into_iter().map(|it| format!("{it:.12}")).collect();
         facts.pods.static_pod_path.clone_from(&layout.static_pod_path);
         facts.pods.manifests = layout.read_pods().to_vec();
+        facts.pods.unread_manifests.clone_from(&layout.unread_pods);
+        (facts.pods.max_pods, facts.pods.eviction) = (layout.max_pods, layout.eviction.clone());
         facts.pods.stale_pods = stale.into_iter().map(|it| it.name).collect();
         if let Some(server) = &mut facts.server {
             let created = api.objects.of_system("creationTimestamp").and_then(|it| it.parse().ok());
@@ -138,8 +140,27 @@ impl<'a> Kubernetes<'a> {
         if has_one == Ok(false) {
             return Ok(Api::default());
         }
-        let (client, _) = (sources.client(host)?, has_one?);
-        let client = match client {
+        let (api, _) = (self.ask(host, sources)?, has_one?);
+        let second = layout.super_admin_conf();
+        let is_forbidden =
+            api.facts.admin_error.as_ref().is_some_and(|it| it.contains("(Forbidden)"));
+        if !is_forbidden || sources.server.is_some() || !host.is_file(&second)? {
+            return Ok(api);
+        }
+        // Only the credential that needs no role binding can show why the other one is refused.
+        let layout = &KubeLayout { kubeconfig: Located::usual(second), ..layout.clone() };
+        let mut other = self.ask(host, Sources { layout, ..sources })?;
+        if !matches!(other.view, Some(Ok(_))) {
+            return Ok(api);
+        }
+        other.facts.admin_error = api.facts.admin_error;
+        Ok(Api { lacks_kubeadm_config: api.lacks_kubeadm_config, ..other })
+    }
+
+    /// Asks it with the credential that the sources name.
+    fn ask(&self, host: &Answers, sources: Sources<'_>) -> Asked<Api> {
+        let Sources { layout, adaptation, .. } = sources;
+        let client = match sources.client(host)? {
             Ok(client) => client,
             Err(lacking) => return Ok(Api::without(lacking)),
         };
@@ -150,7 +171,7 @@ impl<'a> Kubernetes<'a> {
         let mut api =
             Questions { host, layout, client: &client, patience, patience_at_first }.ask()?;
         let path = &client.kubeconfig;
-        if node.server_unit.is_some() {
+        if sources.server.is_some() {
             api.facts.server_kubectl = client.words();
         } else if path.starts_with("/root/")
             || (path.starts_with(&format!("{}/", layout.config_dir))

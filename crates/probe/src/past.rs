@@ -18,6 +18,11 @@ const SEARCH: Duration = Duration::from_secs(60);
 pub(super) const MUTATORS: [&str; 2] =
     ["mutatingwebhookconfigurations", "mutatingadmissionpolicies"];
 
+/// The ConfigMap in `kube-system`, and the key in it, that has kubeadm's configuration of the cluster.
+pub(super) const CLUSTER_CONFIGURATION: (&str, &str) = ("kubeadm-config", "ClusterConfiguration");
+/// The same for the kubelets.
+pub(super) const KUBELET_CONFIGURATION: (&str, &str) = ("kubelet-config", "kubelet");
+
 /// Returns the script that prints the directories with etcd's data.
 fn search_script(named: &[String]) -> String {
     let words: Vec<_> = named.iter().collect::<IndexSet<_>>().iter().map(|it| quote(it)).collect();
@@ -57,7 +62,7 @@ pub async fn data_directories(
     tokio::time::timeout(SEARCH, search).await.ok()?
 }
 
-/// Reads the mirror pods, the nodes' versions and the encryption keys in use from a copy of a data directory.
+/// Reads the mirror pods, kubeadm's configurations, the nodes' versions and the encryption keys in use from a copy of a data directory.
 ///
 /// # Errors
 /// The reason why the database could not be copied or read.
@@ -71,7 +76,7 @@ pub async fn stored_objects(
 
 fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
     let (mut mirrors, mut versions, mut keys) = (IndexMap::new(), IndexMap::new(), IndexMap::new());
-    let mut mutates_pods = false;
+    let (mut mutates_pods, mut configurations) = (false, IndexMap::new());
     database.revisions("/", |key, value| {
         let value = value.unwrap_or_default();
         if key.contains("/pods/kube-system/") {
@@ -90,6 +95,9 @@ fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
                 || [&b"\x1a\x04pods"[..], b"\x1a\x06pods/*", b"\x1a\x01*", b"\x1a\x03*/*"]
                     .into_iter()
                     .any(has);
+        } else if let Some((_, name)) = key.split_once("/configmaps/kube-system/kube") {
+            let map = kube_object::decode::<kube_object::ConfigMap>(&value);
+            configurations.insert(format!("kube{name}"), map);
         } else if key.contains("/minions/") {
             versions.extend(kube_object::node_versions(&value));
         }
@@ -99,7 +107,11 @@ fn objects(database: &mut Database<'_>) -> Result<Objects, BoltError> {
         };
     })?;
     let keys: IndexSet<String> = keys.into_values().collect();
+    let configuration =
+        |(name, key): (&str, &str)| configurations.get(name)?.as_ref()?.data.get(key).cloned();
     Ok(Objects {
+        cluster_configuration: configuration(CLUSTER_CONFIGURATION),
+        kubelet_configuration: configuration(KUBELET_CONFIGURATION),
         mirrors: mirrors.into_values().rev().collect(),
         mutates_pods,
         versions,

@@ -1,10 +1,11 @@
 //! Adds to a probe what repairs and their verification need: what broken hosts last ran, and whether repaired ones work.
 
 use super::integrity::Integrity;
+use super::references::{References, add_firewalls};
 use super::session::Session;
 use futures_util::future::join_all;
 use indexmap::{IndexMap, IndexSet};
-use rrecover_diagnosis::chain::{Gap, gaps};
+use rrecover_diagnosis::chain::{Gap, gaps, started_empty};
 use rrecover_probe::{ApiServer, data_directories, stored_objects};
 use rrecover_ssh::Pool;
 use rrecover_state::kube::last_ran::{DataDirectory, Objects};
@@ -22,6 +23,7 @@ pub(crate) struct Past {
     /// The hosts about which the API was asked.
     asked: IndexSet<String>,
     has_read_database: bool,
+    pub(super) references: References,
     /// The results of checking datastores, by host and by how many repairs had been made.
     pub(super) integrity: IndexMap<(String, usize), Integrity>,
 }
@@ -57,19 +59,41 @@ impl Session {
             }
             open = share(&past, wanted, status);
         }
+        let is_compared = open.values().any(|gap| gap.manifests || gap.kubelet);
+        if is_compared
+            && !past.references.has_configurations
+            && let Some(api) = api_servers(pool, status).await.first()
+        {
+            api.add_configurations(Arc::make_mut(&mut past.objects)).await;
+            // An empty cluster has none, but the data that it has replaced does.
+            past.references.has_configurations = started_empty(wanted, status).is_none();
+            open = share(&past, wanted, status);
+        }
         search(pool, &open, status).await;
-        if !past.has_read_database && !lacks(&open).is_empty() {
+        let lacks_configurations = is_compared && !past.references.has_configurations;
+        if !past.has_read_database && (lacks_configurations || !lacks(&open).is_empty()) {
             past.has_read_database = true;
             if let Some(mut objects) = from_database(pool, status, most_bytes).await {
                 // The API also has the objects that are encrypted in the database.
                 objects.mirrors.extend(past.objects.mirrors.clone());
                 objects.mutates_pods |= past.objects.mutates_pods;
                 objects.versions.extend(past.objects.versions.clone());
+                // Those in the database may be encrypted.
+                if past.references.has_configurations {
+                    objects.cluster_configuration.clone_from(&past.objects.cluster_configuration);
+                    objects.kubelet_configuration.clone_from(&past.objects.kubelet_configuration);
+                }
                 past.objects = Arc::new(objects);
                 open = share(&past, wanted, status);
                 search(pool, &open, status).await;
             }
         }
+        if past.references.add(pool, &open, (&past.objects, status)).await {
+            // A reversal may let etcd start.
+            open = gaps(wanted, status);
+            search(pool, &open, status).await;
+        }
+        add_firewalls(pool, wanted, &open, status).await;
         *self.past.lock().unwrap_or_else(PoisonError::into_inner) = past;
         add_heartbeats(pool, wanted, status).await;
         open.into_iter().filter_map(|(host, gap)| Some((host, gap.data_dir?))).collect()

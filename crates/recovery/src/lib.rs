@@ -5,6 +5,7 @@
 #![expect(missing_docs, reason = "some older items have none")]
 
 mod active_run;
+mod canary;
 pub mod catalog;
 mod changed_hosts;
 mod claim;
@@ -32,6 +33,7 @@ mod overruled;
 mod play;
 mod preflight;
 mod records;
+mod references;
 mod restore_loss;
 mod rounds;
 mod routes;
@@ -55,6 +57,6 @@ pub use events_etcd::EVENTS;
 pub use operator::{Answer, Operator};
 pub use overruled::Given;
 pub use run::{Run, RunOptions};
-pub use salvage::logged_members;
+pub use salvage::{logged_members, write_snapshot};
 pub use selection::Selection;
 pub use session::{Session, SessionOptions};

@@ -8,6 +8,7 @@ use rrecover_decisions::decision::kube::KubeDecision;
 use rrecover_decisions::decision::{Action, DeadMember, Decision, JoiningMember, Restore};
 use rrecover_diagnosis::verdict::{Diagnosis, MemberVerdict};
 use rrecover_state::distribution::Topic;
+use rrecover_state::kube::activity::Canary;
 use rrecover_state::quorum::needed;
 
 /// The decision as text, with a newline at its end.
@@ -54,6 +55,9 @@ pub(super) fn cost(decision: &Decision, style: Style) -> String {
     list(&mut text, &style.bold(follows), &decision.may_follow);
     if let Some(interrupted) = interrupted(decision) {
         text.push_str(&format!("{} {interrupted}\n", style.bold("outage:")));
+    }
+    if decision.has_canary {
+        text.push_str(&format!("{} {}\n", style.bold("check:"), Canary::PLANNED));
     }
     text
 }

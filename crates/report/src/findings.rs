@@ -114,6 +114,7 @@ mod tests {
             severity,
             sentence: String::new(),
             findings: Vec::new(),
+            capabilities: Vec::new(),
             cluster_uid: None,
             api_servers: Vec::new(),
             next: String::new(),

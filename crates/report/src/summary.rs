@@ -16,6 +16,8 @@ const MOST_LINES: usize = 27;
 const SMALL_SCREEN: usize = 20;
 /// Above this many rows, hosts that fare alike share one.
 const MOST_ROWS: usize = 5;
+/// Above this many lines of phases, no room is left for a blank line below them.
+const MOST_SPACED: usize = 12;
 /// How many hosts of a list are named.
 const MOST_NAMES: usize = 3;
 
@@ -33,7 +35,8 @@ pub fn summary(decision: &Decision, plan: &Plan, style: Style, columns: Option<u
     let paragraph =
         |part: String| if part.is_empty() { part } else { format!("\n{}", harmless(&part)) };
     let (hosts, phases) = (paragraph(hosts(members::rows(decision))), paragraph(table(&phases)));
-    let mut text = format!("{phases}\n{}{}", quorum(decision, style), cost(decision, style));
+    let gap = if phases.lines().count() > MOST_SPACED { "" } else { "\n" };
+    let mut text = format!("{phases}{gap}{}{}", quorum(decision, style), cost(decision, style));
     let labelled = |label: String, lines: &[String]| -> Vec<String> {
         let left = lines.iter().map(|line| decision.abridged.get(line).unwrap_or(line));
         let left = left.filter(|line| !line.is_empty());

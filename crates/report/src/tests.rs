@@ -253,6 +253,7 @@ pub(crate) fn example_decision() -> Decision {
         alternative: None,
         abridged: indexmap::IndexMap::new(),
         may_follow: Vec::new(),
+        has_canary: false,
     }
 }
 

@@ -224,6 +224,16 @@ pub enum RepairAction {
         object: String,
         webhook: String,
     },
+    /// Sets the URL of the API server in a kubeconfig.
+    SetServer {
+        path: String,
+        url: String,
+    },
+    /// Creates these ClusterRoleBindings of kubeadm's, with the credential in `kubeconfig`.
+    Bind {
+        names: Vec<String>,
+        kubeconfig: String,
+    },
     /// Puts back the files that another repair of the same run has changed.
     Revert {
         of: Box<Self>,
@@ -243,6 +253,7 @@ impl RepairAction {
             Self::UseManifest { path, .. }
             | Self::Write { path, .. }
             | Self::SetFlags { path, .. }
+            | Self::SetServer { path, .. }
             | Self::Restore { path, .. }
             | Self::MoveAside { path } => Some(path),
             _ => None,

@@ -1,6 +1,8 @@
 //! Builds healthy clusters for tests. The crates above this one include the file.
 
 use indexmap::IndexMap;
+use rrecover_state::kube::activity::Activity;
+use rrecover_state::kube::facts::{ApiFacts, DryRun, NodeFacts};
 use rrecover_state::kube::status::{
     ApiView, Certificate, FileSystem, KubeHost, Manifest, NodeView,
 };
@@ -93,7 +95,13 @@ pub(crate) fn kube(name: &str, control_plane: bool) -> KubeHost {
         api_server_version: String::new(),
         runtime_clients: vec!["ctr".to_owned()],
         features: Vec::new(),
-        facts: Box::default(),
+        facts: Box::new(NodeFacts {
+            api: ApiFacts {
+                write: control_plane.then_some(DryRun::Admitted),
+                ..ApiFacts::default()
+            },
+            ..NodeFacts::default()
+        }),
     }
 }
 
@@ -129,6 +137,7 @@ pub(crate) fn whole_api(names: &[&str]) -> ApiView {
         nodes: Some(names.iter().map(node).collect()),
         pending_csrs: Some(0),
         components: None,
+        activity: Activity::undisturbed(),
     }
 }
 

@@ -14,7 +14,11 @@ impl Warning {
     pub const CERTIFICATES: Self = Self("certificates-expire");
     pub const CLOCK: Self = Self("clock-differs");
     pub const DIFFERENCES: Self = Self("control-planes-differ");
+    /// The controller manager does not run one of the controllers that pods or nodes need.
+    pub const DISABLED_CONTROLLER: Self = Self("disabled-controller");
     pub const DISK: Self = Self("disk-space");
+    /// kubeadm's permissions for joining and for renewing certificates are missing.
+    pub const JOINING: Self = Self("nodes-cannot-join");
     pub const KUBECONFIG: Self = Self("operator-kubeconfig");
     /// A part of the cluster that rrecover cannot check on this distribution.
     pub const NOT_CHECKED: Self = Self("not-checked");
@@ -27,12 +31,14 @@ impl Warning {
     pub const UNLISTED: Self = Self("unlisted-node");
     pub const UNMOUNTED: Self = Self("unmounted-disk");
     pub const UPGRADE: Self = Self("upgrade-drops-settings");
-    const ALL: [Self; 16] = [
+    const ALL: [Self; 18] = [
         Self::ADMIN_CONF,
         Self::CERTIFICATES,
         Self::CLOCK,
         Self::DIFFERENCES,
+        Self::DISABLED_CONTROLLER,
         Self::DISK,
+        Self::JOINING,
         Self::KUBECONFIG,
         Self::NOT_CHECKED,
         Self::QUOTA,

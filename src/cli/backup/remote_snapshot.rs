@@ -1,11 +1,15 @@
 //! Downloads `-e etcd_snapshot=HOST:/PATH`, so that it is checked like any other snapshot before a host is changed.
+//! The path may also be a directory with the data of a member that does not run.
 
 use super::place::PlaceArgs;
 use crate::cli::options::TargetOptions;
-use rrecover_backup::EtcdHosts as _;
+use rrecover_backup::{EtcdHosts as _, Silent};
 use rrecover_base::error::{Failure, Kind};
+use rrecover_base::quote;
 use rrecover_formats::snapshot_file::zipped::Archive;
 use rrecover_probe::download;
+use rrecover_recovery::write_snapshot;
+use rrecover_ssh::Command;
 use std::error::Error;
 use std::fs::{self, DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt as _;
@@ -41,6 +45,25 @@ impl<'a> RemoteSnapshot<'a> {
         let (host, _) = place.reached().await?.swap_remove(0);
         let fetch = async {
             DirBuilder::new().mode(0o700).create(into)?;
+            let test = format!(
+                r#"for it in {0} {0}/member; do [ ! -f "$it/snap/db" ] || printf %s "$it"; done"#,
+                quote(path)
+            );
+            let member = host
+                .connection
+                .run(Command::new(test).run_as(host.run_as.clone()))
+                .await?
+                .stdout_text();
+            if !member.is_empty() {
+                let file = File::options()
+                    .read(true)
+                    .write(true)
+                    .create_new(true)
+                    .open(self.file_in(into))?;
+                let written =
+                    write_snapshot(host.connection, host.run_as, &Silent, &member, file).await;
+                return Ok(written.map_err(|why| format!("its data may lack writes: {why}"))?);
+            }
             let (mut file, unzipped) = (into.join("download.zip"), into.join("unzipped"));
             download(&*host.connection, host.run_as, path, &File::create(&file)?).await?;
             if let Some(archive) = Archive::at(&file) {

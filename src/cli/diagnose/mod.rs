@@ -1,4 +1,4 @@
-//! `rrecover diagnose`: probes the hosts and evaluates the cluster, without changing anything.
+//! `rrecover diagnose`: probes the hosts and evaluates the cluster, without changing anything unless `--canary` is given.
 
 mod bundle;
 mod metrics;
@@ -54,6 +54,9 @@ pub(crate) struct DiagnoseArgs {
     /// The key file from `backup init`: find the backup store through it, and compare broken files with the newest backup.
     #[arg(long, value_name = "FILE")]
     identity: Option<PathBuf>,
+    /// Also create a Deployment in the namespace `default`, wait up to a minute for its pod to run, and delete it.
+    #[arg(long)]
+    canary: bool,
     /// Exit with 10 for a warning, 11 if the state is critical, and 12 if it is unknown.
     #[arg(long, help_heading = metrics::HEADING)]
     exit_code: bool,
@@ -133,6 +136,9 @@ async fn diagnose(
     let (probed, survey) =
         tokio::join!(try_join(of_main, of_events(&session, &pool)), session.survey());
     let ((mut status, events), survey) = (probed?, survey.cloned());
+    if args.canary {
+        status = Box::pin(session.with_canary(&pool, &wanted, status)).await?;
+    }
     // An etcd with quorum may have lost its data too.
     if let Some(Ok(survey)) = &survey {
         status.stored = survey.newest;

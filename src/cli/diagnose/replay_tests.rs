@@ -2,6 +2,7 @@
 
 use indexmap::IndexMap;
 use rrecover_probe::Recording;
+use rrecover_state::kube::activity::Activity;
 use rrecover_state::status::ClusterStatus;
 use serde::Deserialize;
 use serde_json::Value;
@@ -55,7 +56,15 @@ impl From<Recorded> for Replayed {
             }
             *recorded = read;
         }
-        Self(serde_json::from_value::<ClusterStatus>(status).unwrap().with_inherited_layouts())
+        let mut status = serde_json::from_value::<ClusterStatus>(status).unwrap();
+        // A recording without the API's activity gets a stand-in, so that only the other links object to its cluster.
+        let hosts = status.hosts.values_mut().filter_map(|it| it.kube.as_mut()?.as_mut().ok());
+        for api in hosts.filter_map(|it| it.api.as_mut()?.as_mut().ok()) {
+            if api.activity == Activity::default() {
+                api.activity = Activity::undisturbed();
+            }
+        }
+        Self(status.with_inherited_layouts())
     }
 }
 

@@ -418,3 +418,15 @@ fn no_recovery_has_broken_what_worked_beside_an_unread_edit() {
         assert!(manual.contains(&format!("| `{shape}` | {rows} of {rows} |")), "{shape}: {rows}");
     }
 }
+
+#[test]
+fn a_host_that_drops_its_own_connections_is_not_advised_to_be_replaced() {
+    let (wanted, mut status) = recorded("port 2379 blocked");
+    let facts = &mut status.hosts[0].kube.as_mut().unwrap().as_mut().unwrap().facts;
+    for edge in &mut facts.edges.broken_edges {
+        "curl: (28) Connection timed out".clone_into(&mut edge.error);
+    }
+    let Conclusion { causes, next, .. } = conclude(&wanted, &status, &assess(&wanted, &status));
+    assert!(matches!(&causes[..], [one] if one.summary.contains("firewall")), "{causes:?}");
+    assert!(next[0].contains("firewall") && !next.concat().contains("mark-broken"), "{next:?}");
+}

@@ -73,6 +73,7 @@ impl DecisionBuilder {
             afterwards: self.afterwards,
             alternative: self.alternative,
             abridged: self.abridged,
+            has_canary: false,
         }
     }
 }

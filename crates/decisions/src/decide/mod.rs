@@ -81,6 +81,7 @@ use indexmap::IndexMap;
 use refusal_rules::Stage;
 use rrecover_diagnosis::etcd_diagnosis::diagnosis;
 use rrecover_diagnosis::etcd_view::EtcdView;
+use rrecover_diagnosis::kube_view::KubeView;
 use rrecover_diagnosis::remedy::Remedy;
 use rrecover_diagnosis::verdict::Diagnosis;
 use rrecover_state::goal::{Goal, Removal};
@@ -126,7 +127,10 @@ pub fn decide(wanted: &WantedCluster, status: &ClusterStatus) -> Result<Decision
                     .warnings
                     .extend(layout.disagreements.iter().map(|it| format!("{host}: {it}")));
             }
-            Ok(Decision { distribution: view.distribution, layout, ..draft.decision(diagnosis) })
+            let has_canary = draft.action != Action::Nothing
+                && !KubeView::new(wanted, status).hosts().is_empty();
+            let decision = draft.decision(diagnosis);
+            Ok(Decision { distribution: view.distribution, layout, has_canary, ..decision })
         }
         Err(refusal) => {
             let mut ways = last_resort::ways_out(&view, &refusal);

@@ -183,7 +183,7 @@ pub(super) fn unhealthy(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
     Err(RefusalBuilder::new("I-05", reason)
         .seen(seen(&unwell))
         .ways(remedies(view, &unwell))
-        .or_else(last_resort(&unwell)))
+        .or_else(last_resort(view, &unwell)))
 }
 
 /// Returns whether a member with this verdict cannot recover by itself.
@@ -269,7 +269,7 @@ pub(super) fn fixable(view: &EtcdView<'_>) -> Result<(), RefusalBuilder> {
         .seen(seen(&options.fixable))
         .seen(obstacles(view, &options.fixable).evidence)
         .ways(ways)
-        .or_else(last_resort(&options.fixable)))
+        .or_else(last_resort(view, &options.fixable)))
 }
 
 /// Refuses a restore while a member is unreachable: it may still have its data.
@@ -414,6 +414,10 @@ pub(super) fn data_elsewhere(
             | Action::Approve
             | Action::Tidy
     ) {
+        return Ok(());
+    }
+    // A repair has its own guard, and may be what corrects the directory.
+    if !draft.repairs.is_empty() && draft.action == Action::Start && draft.etcd.start.is_empty() {
         return Ok(());
     }
     for (host, status) in &view.status.hosts {

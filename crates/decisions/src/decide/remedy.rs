@@ -36,7 +36,8 @@ fn is_unclear(node: &EtcdNode<'_>) -> bool {
 }
 
 /// Offers to replace the members whose failure has no known cause, if all of them are in the inventory.
-pub(super) fn last_resort(unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
+pub(super) fn last_resort(view: &EtcdView<'_>, unwell: &[&EtcdNode<'_>]) -> Option<LastResort> {
+    (!obstacles(view, unwell).has_firewall).then_some(())?;
     let unclear = unwell.iter().filter(|node| !quota::is_used_up(node) && is_unclear(node));
     let hosts: Option<Box<[String]>> =
         unclear.map(|node| Some(node.wanted?.host.clone())).collect();

@@ -1,6 +1,7 @@
 //! Refuses to act when two groups of etcd members each have quorum: the operator must choose which data to keep.
 
 use super::draft::RefusalBuilder;
+use indexmap::IndexSet;
 use rrecover_diagnosis::chain::{confirming, repairs};
 use rrecover_diagnosis::etcd_view::{Cluster, EtcdView};
 use rrecover_diagnosis::remedy::Remedy;
@@ -67,13 +68,24 @@ fn one_of_two(view: &EtcdView<'_>, cluster: &Cluster<'_>) -> (String, Remedy) {
     let answers = cluster.members.iter().filter(|member| cluster.views.contains_key(&member.id));
     let members: Vec<String> = answers.map(|member| member.name.clone()).collect();
     let all_reached = hosts.len() == cluster.views.len();
-    let are_units = all_reached && !hosts.iter().any(|host| view.roles.has_pod(host));
+    // A server's member stops with it.
+    let unit = |host: &&String| {
+        let (status, has_pod) = (view.status.hosts.get(*host)?, view.roles.has_pod(host));
+        let of_member = || Some(&status.etcd.as_ref()?.layout.as_ref()?.unit);
+        let unit = status.server().map(|it| &it.unit).or_else(of_member);
+        (!has_pod).then(|| unit.map_or("etcd", String::as_str))
+    };
+    let units = hosts.iter().map(unit).collect::<Option<IndexSet<_>>>();
+    let unit = units.filter(|it| all_reached && it.len() == 1).and_then(|mut it| it.pop());
     let names = if all_reached { hosts.into_iter().cloned().collect() } else { members };
     let on = listed(&names, "and");
     let revision = cluster.views.values().map(|view| view.revision).max().unwrap_or(0);
-    let stop = if are_units {
-        Remedy::from(format!("if {id:x} is the wrong cluster, stop it, then try again"))
-            .by(format!("rrecover exec -b {} -- systemctl disable --now etcd", names.join(",")))
+    let stop = if let Some(unit) = unit {
+        let what = format!(
+            "if {id:x} is the wrong cluster, stop it; a recovery then has {on} join the other"
+        );
+        Remedy::from(what)
+            .by(format!("rrecover exec -b {} -- systemctl disable --now {unit}", names.join(",")))
     } else {
         format!("if {id:x} is the wrong cluster, stop and disable etcd on {on}, then retry").into()
     };

@@ -61,6 +61,9 @@ pub struct Decision {
     /// Maps lines of `warnings` and `confirm` to shortened versions, so that the plan's summary repeats no fact.
     #[serde(default, skip_serializing_if = "IndexMap::is_empty")]
     pub abridged: IndexMap<String, String>,
+    /// Whether the run ends with a canary.
+    #[serde(skip)]
+    pub has_canary: bool,
 }
 
 impl Decision {

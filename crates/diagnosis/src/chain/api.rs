@@ -1,17 +1,18 @@
 //! Checks the links that need a running API server: its objects, endpoints, admission, leases, nodes and add-ons.
 
-use super::finding::{Fault, Pod, State, on_hosts};
+use super::finding::{Fault, Pod, State, Suspect, on_hosts};
 use super::pod_state::not_ready;
 use super::subject::Node;
-use super::{edges, known_errors};
+use super::{edges, known_errors, workloads};
 use crate::etcd_view::EtcdView;
 use crate::kube_view::{KubeView, NodeVerdict};
 use crate::remedy::Remedy;
+use rrecover_base::units::local_time;
 use rrecover_state::kube::edge::OPERATOR;
 use rrecover_state::kube::facts::{DryRun, MISSING, NodeFacts};
 use rrecover_state::kube::server::Datastore;
-use rrecover_state::kube::status::{KubeHost, Outage};
-use rrecover_state::status::ClusterStatus;
+use rrecover_state::kube::status::{KubeHost, NodeView, Outage};
+use rrecover_state::status::{ClusterStatus, DataCopy};
 use rrecover_state::url::host_of;
 use rrecover_state::wanted::WantedCluster;
 use rrecover_state::warning::Warning;
@@ -27,19 +28,28 @@ fn serving<'a>(cluster: &'a KubeView<'_>) -> impl Iterator<Item = &'a KubeHost> 
 
 /// An API server on an empty etcd is ready too, and running kubelets even register with it again.
 pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<State> {
-    let data = etcd.members().find_map(|node| {
-        Some(format!("etcd's data directory on {} is {}", node.label(), node.etcd()?.data.path))
-    });
+    let empty = |summary: &str, seen: String| {
+        let data = etcd.members().find_map(|node| {
+            Some(format!("etcd's data directory on {} is {}", node.label(), node.etcd()?.data.path))
+        });
+        let left = left_behind(etcd.status).map(|(host, it)| {
+            format!("{host} has other data in {}, last written {}", it.path, local_time(it.at))
+        });
+        let hosts = etcd.members().filter_map(|it| it.host);
+        let suspects =
+            hosts.map(|it| Suspect::named(it, Some(Pod::Etcd), &["data-dir", "etcd-data"]));
+        let fault = Fault::new(summary, original_data(etcd)).seen([seen]).seen(data).seen(left);
+        Some(Fault { fatal: true, suspects: suspects.collect(), ..fault }.into())
+    };
     if etcd.is_emptied() {
         let seen = "etcd is empty: it has served clients before, but its data directory is new and has no keys";
-        let fault = Fault::new("etcd is empty", original_data(etcd)).seen([seen.to_owned()]);
-        return Some(Fault { fatal: true, ..fault.seen(data) }.into());
+        return empty("etcd is empty", seen.to_owned());
     }
     serving(cluster).next()?;
     if cluster.has_servers() && cluster.lists_nodes() {
-        let seen = serving(cluster).find_map(|kube| super::server::started_empty(cluster, kube))?;
-        let fault = Fault::new("the API serves an empty cluster", original_data(etcd)).seen([seen]);
-        return Some(Fault { fatal: true, ..fault.seen(data) }.into());
+        let seen =
+            cluster.ready_apis().find_map(|host| super::server::started_empty(cluster, host))?;
+        return empty("the API serves an empty cluster", seen);
     }
     let is_bare = cluster.components().is_some_and(|components| components.bare);
     let lacks = |kube: &KubeHost| {
@@ -58,9 +68,16 @@ pub(super) fn objects(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Option<Sta
     } else {
         "the API has none of the inventory's nodes"
     };
-    let fault =
-        Fault::new("the API serves an empty cluster", original_data(etcd)).seen([seen.to_owned()]);
-    Some(Fault { fatal: true, ..fault.seen(data) }.into())
+    empty("the API serves an empty cluster", seen.to_owned())
+}
+
+/// Returns the newest data that somebody has moved aside, with its host.
+fn left_behind(status: &ClusterStatus) -> Option<(&String, &DataCopy)> {
+    let all = status
+        .hosts
+        .iter()
+        .filter_map(|(name, it)| Some((name, it.etcd.as_ref()?.marks.left_behind.first()?)));
+    all.max_by_key(|it| it.1.at)
 }
 
 /// Returns the evidence that the datastore has lost the cluster's objects, and was started without them.
@@ -73,12 +90,32 @@ pub fn started_empty(wanted: &WantedCluster, status: &ClusterStatus) -> Option<V
 
 /// Returns the remedy for an etcd that runs without the cluster's data.
 pub fn original_data(etcd: &EtcdView<'_>) -> Remedy {
-    match etcd.status.other_datastore() {
-        Some((_, Datastore::Sqlite { .. })) => {
+    match (etcd.status.other_datastore(), left_behind(etcd.status)) {
+        (Some((_, Datastore::Sqlite { path, .. })), Some((host, left)))
+            if left.kind == "database" =>
+        {
+            let what = format!(
+                "stop the server on {host}, and move {} back to {path}, with its log",
+                left.path
+            );
+            return Remedy::from(what).losing("what was written to the empty cluster");
+        }
+        (Some((_, Datastore::Sqlite { .. })), _) => {
             return super::server::restore(etcd.status, "restore-cluster-state");
         }
-        Some(_) => return "point the servers to the original database, or restore that".into(),
-        None => {}
+        (Some(_), _) => {
+            return "point the servers to the original database, or restore that".into();
+        }
+        (None, Some((host, left))) if left.kind == "directory" => {
+            let source = shell_word(&format!("{host}:{}", left.path));
+            return Remedy::from(format!(
+                "restore the data in {}, which is salvaged if it is damaged",
+                left.path
+            ))
+            .by(format!("rrecover play restore-cluster-state -e etcd_snapshot={source}"))
+            .losing("what was written to the empty cluster");
+        }
+        (None, _) => {}
     }
     let (options, loss) = etcd.status.newest_snapshot();
     Remedy::from(
@@ -111,17 +148,16 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
     let fault = match (damaged, &facts.api.admin_error) {
         (Some(fault), _) => Some(fault),
         (None, Some(error)) => {
-            let remedy = if error.contains("(Forbidden)") {
+            let remedy = if is_forbidden(kube) {
                 "use super-admin.conf to restore the ClusterRoleBinding `kubeadm:cluster-admins`"
             } else {
                 "make sure that WHO has kubectl and a valid admin.conf"
             };
-            Some(
-                Fault::new("kubectl fails on WHO", remedy).seen(
-                    edge.clone()
-                        .map_or_else(|| vec![format!("kubectl fails: {error}")], |it| it.evidence),
-                ),
-            )
+            let seen = edge
+                .clone()
+                .map_or_else(|| vec![format!("kubectl fails: {error}")], |it| it.evidence);
+            let file = is_forbidden(kube).then(|| path.clone());
+            Some(Fault { file, ..Fault::new("kubectl fails on WHO", remedy).seen(seen) })
         }
         (None, None) => None,
     };
@@ -145,26 +181,38 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
     Some(Fault { fatal: !hosts().any(reaches), ..fault }.into())
 }
 
+/// Whether the API server knows the user in `admin.conf`, and denies it.
+pub(super) fn is_forbidden(kube: &KubeHost) -> bool {
+    kube.facts.api.admin_error.as_ref().is_some_and(|it| it.contains("(Forbidden)"))
+}
+
+/// Whether a node that is not ready gets no connection to any API server.
+pub(super) fn is_cut_off(kube: &KubeHost, object: Option<&NodeView>) -> bool {
+    let reaches_none = !kube.reaches.is_empty() && kube.reaches.values().all(Result::is_err);
+    reaches_none && object.is_some_and(|object| object.ready != "True")
+}
+
 /// Whether a missing `admin.conf` was lost. A site that keeps it elsewhere does so on every host, and leaves no more
 /// privileged kubeconfig behind.
 fn was_lost(node: &Node<'_>, path: &str) -> bool {
-    let super_admin = format!("{}/super-admin.conf", node.kube.layout.config_dir);
     node.host.archive_with(path).is_some()
         || node.host.peers().any(|peer| peer.kube.facts.has_intact(path))
-        || node.kube.kubeconfigs.contains_key(&super_admin)
+        || node.kube.kubeconfigs.contains_key(&node.kube.layout.super_admin_conf())
 }
 
 pub(super) fn endpoint(node: &Node<'_>) -> Option<State> {
     let kube = node.kube;
-    let reaches_none = !kube.reaches.is_empty() && kube.reaches.values().all(Result::is_err);
-    if reaches_none && node.object.is_some_and(|object| object.ready != "True") {
+    let is_mistyped =
+        edges::broken(node, "kubelet").is_some_and(|it| edges::meant_server(node, it).is_some());
+    if is_cut_off(kube, node.object) && !is_mistyped {
         let errors = kube.reaches.iter().filter_map(|(at, way)| Some((at, way.as_ref().err()?)));
         let fault = Fault::new(
             "WHO cannot reach any API server over the network",
             "restore the network between WHO and the control plane",
         );
         let seen = errors.map(|(at, error)| format!("cannot reach {at}: {error}"));
-        return Some(fault.seen(seen).verdict(NodeVerdict::CutOff).into());
+        let via = node.host.cluster.ready_apis().next().map(str::to_owned);
+        return Some(Fault { via, ..fault.seen(seen).verdict(NodeVerdict::CutOff) }.into());
     }
     let (path, url) = kube.kubeconfigs.get_key_value(&*kube.layout.kubelet_kubeconfig)?;
     edges::to_api(node, "kubelet").or_else(|| unreachable(node, path, url)).map(State::from)
@@ -219,7 +267,11 @@ pub(super) fn admission(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<Stat
             Fault::new("the API server rejects writes", "fix the error with which the write failed")
         }
     };
-    Some(Fault { fatal: true, ..fault.seen([format!("a dry-run write failed: {error}")]) }.into())
+    let suspects =
+        cluster.ready_apis().map(|it| Suspect::named(it, Some(Pod::ApiServer), &["admission-"]));
+    let fault = fault.seen([format!("a dry-run write failed: {error}")]);
+    let suspects = suspects.filter(|_| webhook_in(facts, error).is_none()).collect();
+    Some(Fault { fatal: true, suspects, ..fault }.into())
 }
 
 /// Returns the webhook that an error names, with its configuration.
@@ -239,7 +291,12 @@ fn stale_leases<'a>(cluster: &KubeView<'a>) -> impl Iterator<Item = &'a Outage> 
 }
 
 pub(super) fn leases(cluster: &KubeView<'_>, _: &EtcdView<'_>) -> Option<State> {
-    Some(Fault { fatal: true, ..outages(stale_leases(cluster).collect())? }.into())
+    let (first, mut fault) =
+        (stale_leases(cluster).next()?, outages(stale_leases(cluster).collect())?);
+    let pod = Pod::ALL.into_iter().find(|it| it.name() == first.name)?;
+    fault.suspects = workloads::running(cluster, pod, &["--leader-elect"]);
+    fault.remedy = workloads::read_log(cluster, pod, &fault.suspects).unwrap_or(fault.remedy);
+    Some(Fault { fatal: true, ..fault }.into())
 }
 
 pub(super) fn node(node: &Node<'_>) -> Option<State> {
@@ -278,7 +335,15 @@ pub(super) fn node(node: &Node<'_>) -> Option<State> {
         ["register node", "node status", "lease"].iter().any(|it| error.contains(it))
     };
     let error = node.kube.facts.pods.kubelet_errors.iter().rfind(is_relevant);
-    Some(fault.seen(error.map(|error| format!("the kubelet logs: {error}"))).into())
+    let suspects = vec![Suspect::named(
+        &node.host.name,
+        None,
+        &["registerNode", "nodeLeaseDuration", "nodeStatusUpdate"],
+    )];
+    Some(
+        Fault { suspects, ..fault.seen(error.map(|error| format!("the kubelet logs: {error}"))) }
+            .into(),
+    )
 }
 
 /// A kubelet may not give its own Node a role, so one that has registered again lacks it.

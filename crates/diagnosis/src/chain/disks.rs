@@ -3,7 +3,7 @@
 use super::finding::{Fault, State, on_hosts};
 use super::subject::{Host, Node};
 use crate::etcd_view::{EtcdNode, EtcdView, names};
-use crate::kube_view::NodeVerdict;
+use crate::kube_view::{KubeView, NodeVerdict};
 use crate::remedy::Remedy;
 use rrecover_base::units::mebibytes;
 use rrecover_state::kube::status::FileSystem;
@@ -96,6 +96,17 @@ pub fn nearly_full(view: &EtcdView<'_>) -> Option<Remedy> {
         format!("free up disk space on {list}: less than a tenth of etcd's data disk is free")
             .into()
     })
+}
+
+/// etcd's disks keep up at the moment. Otherwise writes time out, and the controllers lose their leases.
+pub(super) fn latency(cluster: &KubeView<'_>, view: &EtcdView<'_>) -> Option<State> {
+    let seen = view.members().filter_map(|node| {
+        let etcd = node.etcd().filter(|it| it.running_for.is_some())?;
+        Some(format!("on {}, {}", node.label(), etcd.log.slow_disk_now.as_ref()?))
+    });
+    let seen = Some(seen.collect::<Vec<_>>())
+        .filter(|it| !it.is_empty() && !cluster.hosts().is_empty())?;
+    Some(Fault::new("etcd's disk is slow", slow(view)?).seen(seen).into())
 }
 
 /// Warns of a disk on which writes time out and leaders change, whatever state the cluster is in at the moment.

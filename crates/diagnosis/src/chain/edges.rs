@@ -1,18 +1,63 @@
 //! Checks the connections between components that each run: to the API servers, and from these to etcd.
 
+use super::changes;
 use super::finding::{Fault, Pod, State};
-use super::pods::{DENIED, is_denied};
+use super::pods::{DENIED, is_denied, suspects};
 use super::subject::Node;
 use rrecover_state::kube::edge::{BrokenEdge, OPERATOR, Stage};
-use rrecover_state::url::host_of;
+use rrecover_state::kube::status::KubeHost;
+use rrecover_state::url::{host_of, is_local};
 
-/// Returns the fault of the connection from `client` to the API. Without a ready API server, all of them fail.
-pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
+/// Returns the connection from `client` to the API, if it fails.
+pub(super) fn broken<'a>(node: &Node<'a>, client: &str) -> Option<&'a BrokenEdge> {
     // The kubeconfigs in home directories only raise a warning.
     let is_its = |it: &&BrokenEdge| {
         it.client == client && (client != OPERATOR || it.file == node.kube.layout.admin_conf())
     };
-    let edge = node.kube.facts.edges.broken_edges.iter().find(is_its)?;
+    node.kube.facts.edges.broken_edges.iter().find(is_its)
+}
+
+/// Returns the server that a kubeconfig is meant to have, if its own is mistyped: nothing else in the cluster uses that one.
+pub(super) fn meant_server<'a>(node: &Node<'a>, edge: &BrokenEdge) -> Option<&'a String> {
+    let (cluster, url) = (node.host.cluster, node.kube.kubeconfigs.get(&edge.file)?);
+    matches!(edge.stage, Stage::Name | Stage::Route).then_some(())?;
+    let hosts = || cluster.status.hosts.values().filter_map(|it| it.kube());
+    let is_shared =
+        hosts().flat_map(|it| it.kubeconfigs.values()).filter(|it| *it == url).nth(1).is_some();
+    let mut servers = cluster.wanted.nodes.iter().filter_map(|it| it.api_server.as_ref());
+    (!is_shared && !servers.any(|it| url.ends_with(it))).then_some(())?;
+    let working = |kube: &'a KubeHost| {
+        kube.facts
+            .edges
+            .working_edges
+            .iter()
+            .filter_map(|path| kube.kubeconfigs.get_key_value(path))
+    };
+    // Only the port or the scheme is wrong.
+    let mut all =
+        working(node.kube).chain(node.host.peers().take(1).flat_map(|it| working(it.kube)));
+    if let Some((_, other)) = all.find(|it| host_of(it.1) == host_of(url)) {
+        return Some(other).filter(|it| !is_local(it));
+    }
+    let peer = node.host.peers().flat_map(|it| working(it.kube)).find(|it| *it.0 == edge.file);
+    let own = || working(node.kube).find(|it| it.0.ends_with("/scheduler.conf"));
+    let other = if edge.client == "kubelet" {
+        peer.or_else(own)
+    } else {
+        own().or(working(node.kube).next())
+    };
+    Some(other?.1).filter(|it| {
+        !is_local(url) && !is_local(it) && changes::is_recent(&node.kube.facts, &edge.file)
+    })
+}
+
+/// Returns the fault of the connection from `client` to the API. Without a ready API server, all of them fail.
+pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
+    let edge = broken(node, client)?;
+    if let Some(meant) = meant_server(node, edge) {
+        let changes = vec![format!("no other kubeconfig has {}, and {meant} works", edge.url)];
+        return Some(Fault { independent: true, changes, ..fault(node, edge, "the API") });
+    }
     // A server that shows its certificate runs, even if the probe cannot ask it either.
     let has_answered =
         matches!(edge.stage, Stage::ServerCa | Stage::ServerCertificate | Stage::ClientCertificate);
@@ -31,7 +76,8 @@ pub(super) fn to_etcd(node: &Node<'_>) -> Option<State> {
         facts.edges.broken_edges.iter().find(is_its).cloned().or_else(|| denied_by_etcd(node))?;
     Some(
         Fault {
-            changes: super::changes::of_pod(node, Pod::ApiServer),
+            changes: changes::of_pod(node, Pod::ApiServer),
+            suspects: suspects(node, Pod::ApiServer),
             ..fault(node, &edge, "etcd")
         }
         .into(),

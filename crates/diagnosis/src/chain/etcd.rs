@@ -2,19 +2,23 @@
 
 use super::finding::{Fault, Pod, State};
 use super::subject::{Host, Node};
-use super::{changes, known_errors, pod_state, pods, services, unit_state};
-use crate::etcd_view::{EtcdNode, EtcdView, unreachable_peers};
+use super::{changes, known_errors, network, pod_state, pods, services, unit_state};
+use crate::etcd_view::{Cluster, EtcdNode, EtcdView, unreachable_peers};
 use crate::kube_view::KubeView;
 use crate::remedy::Remedy;
 use crate::verdict::MemberVerdict;
 use rrecover_state::distribution::kubespray::defaults;
 use rrecover_state::paths::Deployment;
-use rrecover_state::status::Unit;
+use rrecover_state::status::{Member, Unit};
+use rrecover_state::url::share_url;
+use rrecover_state::words::listed;
 
 pub(super) fn unit(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| !node.is_run(Deployment::Kubeadm))?;
     let unconfigured = Fault::new("etcd runs on WHO without its configuration", Remedy::default());
-    let mut fault = member(view, node).or(node.runs_unconfigured().then_some(unconfigured))?;
+    let mut fault = member(view, node)
+        .or_else(|| blocked(host))
+        .or(node.runs_unconfigured().then_some(unconfigured))?;
     // A lost file can make a member look like no member at all, or like one that the others refuse.
     let silent =
         node.etcd().filter(|etcd| is_down(node) || (node.view.is_none() && etcd.has_data()));
@@ -39,10 +43,11 @@ pub(super) fn unit(host: &Host<'_>) -> Option<State> {
 
 pub(super) fn pod(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| node.is_run(Deployment::Kubeadm))?;
-    let mut fault = member(view, node)?;
+    let mut fault = member(view, node).or_else(|| blocked(host))?;
     if let Some(kube) = host.status.and_then(|status| status.kube()).filter(|_| is_down(node)) {
         let of_pod = pods::failure(&Node { host, kube, object: None }, Pod::Etcd, &fault.summary);
         fault.changes.clone_from(&of_pod.changes);
+        fault.suspects.clone_from(&of_pod.suspects);
         if view.crash(node).is_none()
             && !of_pod.evidence.is_empty()
             && !kube.processes.contains_key("etcd")
@@ -57,9 +62,40 @@ pub(super) fn pod(host: &Host<'_>) -> Option<State> {
     Some(fault.into())
 }
 
+/// The hosts form one cluster. A host that has been set up anew is a fault of that host.
+pub(super) fn one_cluster(_: &KubeView<'_>, view: &EtcdView<'_>) -> Option<State> {
+    let has_new_host = || view.status.hosts.keys().any(|it| view.status.is_second_cluster(it));
+    (view.split_brain() && !has_new_host()).then_some(())?;
+    let clusters = view.clusters.iter().filter(|it| it.count.quorum.present);
+    let describe = |cluster| {
+        let hosts: Vec<String> = view.hosts_in(cluster).into_iter().cloned().collect();
+        // The members that a reset leaves behind still have its peer URL in their list.
+        let lists_it = |other: &Cluster<'_>| {
+            let is_listed = |own: &Member| {
+                other.members.iter().any(|it| share_url(&it.peer_urls, &own.peer_urls))
+            };
+            other.id != cluster.id && matches!(&cluster.members[..], [own] if is_listed(own))
+        };
+        let origin = if view.clusters.iter().any(lists_it) {
+            ", which was reset or restored alone"
+        } else {
+            ""
+        };
+        format!("cluster {:x} runs on {}{origin}", cluster.id, listed(&hosts, "and"))
+    };
+    let fault = Fault::new("two etcd clusters have quorum side by side", Remedy::default());
+    Some(Fault { fatal: true, ..fault.seen(clusters.map(describe)) }.into())
+}
+
 /// Whether the member has its data, but does not answer.
 pub(super) fn is_down(node: &EtcdNode<'_>) -> bool {
     node.view.is_none() && matches!(node.verdict, MemberVerdict::EtcdDown | MemberVerdict::Unknown)
+}
+
+/// A member that is silent behind its host's firewall does not wait for quorum.
+fn blocked(host: &Host<'_>) -> Option<Fault> {
+    let is_blocked = is_down(host.etcd?.1) && network::blocks_itself(&host.node()?);
+    is_blocked.then(|| Fault::new("etcd does not answer on WHO", Remedy::default()))
 }
 
 /// Returns the fault of a member. A member that only waits for quorum has none.

@@ -1,13 +1,14 @@
 //! Tells a probe what to record of healthy hosts, and what else to collect about broken ones.
 
-use super::finding::{Link, Pod};
+use super::finding::{Fault, Link, Pod};
 use super::links::Chain;
 use super::reference::Origin;
 use super::repair::{encryption_configuration, is_ours};
 use super::subject::{Host, Node};
+use super::{capabilities, network};
 use crate::etcd_view::EtcdView;
-use crate::kube_view::KubeView;
-use indexmap::IndexMap;
+use crate::kube_view::{CapabilityState, KubeView};
+use indexmap::{IndexMap, IndexSet};
 use rrecover_state::kube::adapt::{is_pem, other_half};
 use rrecover_state::kube::facts::NodeFacts;
 use rrecover_state::kube::last_ran::{File, RanPod, Record};
@@ -15,6 +16,9 @@ use rrecover_state::kube::status::ROUNDED;
 use rrecover_state::paths::Deployment;
 use rrecover_state::status::ClusterStatus;
 use rrecover_state::wanted::WantedCluster;
+
+/// The most components that are compared with references which have to be fetched.
+const MOST_SUSPECTS: usize = 20;
 
 /// What the repairs of one host need beyond a regular probe.
 #[derive(Debug, Default)]
@@ -25,35 +29,65 @@ pub struct Gap {
     pub data: Option<Vec<String>>,
     /// The directory that etcd last ran on, if its configuration is lost and the probe has inspected another.
     pub data_dir: Option<String>,
+    /// Whether a static pod has to be compared with what kubeadm generates.
+    pub manifests: bool,
+    /// Whether the kubelet has to be compared with the cluster's configuration, and with its package.
+    pub kubelet: bool,
+    /// If the host's firewall has to be read, the hosts that have to try its other ports.
+    pub firewall: Option<Vec<String>>,
 }
 
 /// Returns the hosts about which more has to be known before they are repaired.
 pub fn gaps(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, Gap> {
     let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
     let chain = Chain::of(&cluster, &etcd);
+    // While a run restores etcd or adds members, pods exit without any fault of their settings.
+    let is_at_rest = wanted.progress.baseline.is_none() || !wanted.progress.repaired.is_empty();
+    let is_open = |fault: &Fault| {
+        fault.repairs.is_empty() || fault.repairs.iter().any(|it| it.consent.is_some())
+    };
+    let unexplained = chain.causes().map(|it| &it.fault).filter(|it| is_at_rest && is_open(it));
+    let suspects = unexplained.flat_map(|it| &it.suspects).map(|it| (&it.host, it.pod.is_some()));
+    let suspects: IndexSet<_> = suspects.take(MOST_SUSPECTS).collect();
     let gap = |host: &Host<'_>| {
-        let own = chain.of_host.get(&Some(host.name.clone()))?;
+        let own = chain.of_host.get(&Some(host.name.clone())).map_or(&[][..], Vec::as_slice);
+        let [manifests, kubelet] =
+            [true, false].map(|is_pod| suspects.contains(&(&host.name, is_pod)));
+        let firewall = host.node().and_then(|node| network::needs_firewall(&node));
+        let of_cluster =
+            chain.causes().filter(|it| it.host.is_none()).flat_map(|it| &it.fault.repairs);
+        let starts_etcd = of_cluster.into_iter().any(|it| it.host == host.name && it.starts_etcd);
+        (!own.is_empty() || manifests || kubelet || starts_etcd || firewall.is_some())
+            .then_some(())?;
         let causes = || own.iter().map(|at| &chain.broken[*at]).filter(|it| it.cause.is_none());
         // The server of another distribution has a few repairs too.
         (is_ours(host) || causes().any(|it| !it.fault.repairs.is_empty())).then_some(())?;
         let is_lost = is_ours(host) && has_lost_etcd(host);
-        let searches =
-            is_lost || causes().flat_map(|it| &it.fault.repairs).any(|it| it.starts_etcd);
+        let searches = is_lost
+            || starts_etcd
+            || causes().flat_map(|it| &it.fault.repairs).any(|it| it.starts_etcd);
         let objects = host.node().is_some_and(|node| {
             let lost = is_lost.then_some(Link::Manifest(Pod::Etcd)).filter(|_| has_pod(host));
             causes().map(|it| it.link).chain(lost).any(|link| needs_objects(&node, link))
         });
         let probed = host.etcd.and_then(|(_, it)| it.etcd()).map(|etcd| etcd.data.path.clone());
-        let manifests =
+        let files =
             host.facts().flat_map(|it| it.pods.manifests.iter().chain(&it.pods.moved_manifests));
-        let named = manifests.filter_map(|it| it.spec.as_ref()?.data_dir());
+        let named = files.filter_map(|it| it.spec.as_ref()?.data_dir());
         let last = host.last_data_dir();
         let data = (searches || objects)
             .then(|| named.chain(probed.clone()).chain(last.clone()).collect());
         let data_dir = last.filter(|last| is_lost && Some(last) != probed.as_ref());
         Some((
             host.name.clone(),
-            Gap { objects, data: data.filter(|_| probed.is_some()), data_dir },
+            Gap {
+                objects,
+                data: data.filter(|_| probed.is_some()),
+                data_dir,
+                manifests,
+                kubelet,
+                firewall,
+            },
         ))
     };
     Host::all(&cluster, &etcd).values().filter_map(gap).collect()
@@ -111,10 +145,16 @@ fn needs_objects(node: &Node<'_>, link: Link) -> bool {
     is_suspect && !last.is_some_and(|last| last.is_latest())
 }
 
-/// Returns a record of each host whose units and pods all work.
+/// Returns a record of each host whose units and pods all work. There is none of a node while its cluster lacks a
+/// capability, because any of them may have the setting that is at fault.
 pub fn records(wanted: &WantedCluster, status: &ClusterStatus) -> IndexMap<String, Record> {
     let (cluster, etcd) = (KubeView::new(wanted, status), EtcdView::new(wanted, status));
+    let all = capabilities::of(&cluster, &Chain::of_cluster(&cluster, &etcd));
+    let works = all
+        .iter()
+        .all(|it| matches!(it.state, CapabilityState::Shown | CapabilityState::NotApplicable));
     let record = |host: &Host<'_>| {
+        (works || host.wanted.is_none()).then_some(())?;
         let at = host.facts().map(|facts| facts.system.now).max().filter(|now| *now > 0)?;
         let is_healthy = host.etcd.is_none_or(|(_, member)| member.healthy())
             && host.node().is_none_or(|node| node.object.is_some())

@@ -26,6 +26,14 @@ pub enum Link {
     Shared,
     Runtime,
     Kubelet,
+    /// The kubelet's limit leaves room for pods.
+    Capacity,
+    /// A server that runs accepts connections.
+    Ports,
+    /// The API servers allow the cluster's components their work.
+    Authorization,
+    /// A static pod accepts the kubelet's probes.
+    Probes(Pod),
     /// A server's SQLite database.
     Database,
     /// The unit that runs the whole control plane.
@@ -37,6 +45,8 @@ pub enum Link {
     /// An etcd member in a static pod.
     EtcdPod,
     Quorum,
+    /// etcd's disks keep up.
+    Latency,
     /// A pod's connection: to etcd for the API server, and to the API for a controller.
     Edge(Pod),
     ApiServer,
@@ -44,12 +54,18 @@ pub enum Link {
     Restarts,
     /// The API serves this cluster's objects, and not those of an empty one.
     Objects,
+    /// A node may join, and renew its certificate.
+    Joining,
     AdminKubeconfig,
     /// The kubelet's connection to the API.
     Endpoint,
     /// A write passes admission.
     Admission,
+    /// The API servers keep up with their requests.
+    Load,
     Controller(Pod),
+    /// The controller manager is configured to run the controllers that pods need.
+    Enabled,
     /// A static pod, or else the kubelet, runs with its present files.
     Stale(Option<Pod>),
     /// The controller manager and the scheduler renew their leader leases.
@@ -57,8 +73,22 @@ pub enum Link {
     Node,
     /// The Node of a control plane has that role.
     Role,
+    /// A node evicts no pods.
+    Pressure,
+    /// A node starts the pods that it is given.
+    Starting,
+    /// No workload waits for its controller.
+    Workloads,
+    /// No pod waits for the scheduler.
+    Scheduling,
+    /// Some node takes new pods.
+    Room,
+    /// The Service `kubernetes` leads to the API servers.
+    Service,
     /// The pod network, DNS and aggregated APIs.
     Addons,
+    /// The pod of a new Deployment runs.
+    Canary,
 }
 
 impl Link {
@@ -84,7 +114,17 @@ impl Link {
             Self::Objects => "objects",
             Self::AdminKubeconfig | Self::Endpoint | Self::Edge(_) => "endpoint",
             Self::Admission => "admission",
-            Self::Controller(_) | Self::Leases => "controllers",
+            Self::Controller(_) | Self::Leases | Self::Enabled | Self::Workloads => "controllers",
+            Self::Capacity | Self::Pressure | Self::Starting | Self::Scheduling | Self::Room => {
+                "pods"
+            }
+            Self::Ports => "ports",
+            Self::Authorization => "authorization",
+            Self::Probes(_) => "probes",
+            Self::Latency | Self::Load => "load",
+            Self::Joining => "joining",
+            Self::Service => "service",
+            Self::Canary => "canary",
             Self::Node | Self::Role => "node",
             Self::Identity => "identity",
             Self::Shared => "shared",
@@ -146,6 +186,38 @@ pub(super) enum State {
     NotChecked(String),
 }
 
+/// A component whose settings may have caused a fault.
+#[derive(Debug, Clone)]
+pub(super) struct Suspect {
+    pub(super) host: String,
+    /// `None` for the kubelet.
+    pub(super) pod: Option<Pod>,
+    /// Parts of the names of the settings that would cause the fault.
+    pub(super) settings: &'static [&'static str],
+    pub(super) suspicion: Suspicion,
+}
+
+/// Which edits of a suspect count, besides those that the fault names or quotes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Suspicion {
+    /// No others.
+    Named,
+    /// All, unless the process has run with them: it exits, or does not start.
+    Failing,
+    /// All, unless the cluster has worked with them: the process runs, but does not do its job.
+    Survived,
+}
+
+impl Suspect {
+    pub(super) fn named(host: &str, pod: Option<Pod>, settings: &'static [&'static str]) -> Self {
+        Self { host: host.to_owned(), pod, settings, suspicion: Suspicion::Named }
+    }
+
+    pub(super) fn failing(host: &str, pod: Option<Pod>) -> Self {
+        Self { suspicion: Suspicion::Failing, ..Self::named(host, pod, &[]) }
+    }
+}
+
 /// Describes a broken link.
 ///
 /// `summary` and `remedy` are templates, so that hosts with the same fault share one sentence. `WHO` stands for the
@@ -157,6 +229,8 @@ pub(super) struct Fault {
     pub(super) remedy: Remedy,
     /// What happened on the host that may have broken the link.
     pub(super) changes: Vec<String>,
+    /// The components to compare with their references.
+    pub(super) suspects: Vec<Suspect>,
     /// The state that the fault gives the node; `None` if the node itself may be healthy.
     pub(super) verdict: Option<NodeVerdict>,
     /// Whether the evidence shows a cause of its own, whatever else is broken.

@@ -3,7 +3,9 @@
 use super::finding::{Link, Pod};
 use super::links::Chain;
 use crate::etcd_view::{EtcdNode, EtcdView, may_salvage};
-use crate::kube_view::{KubeFinding, KubeVerdict, KubeView, NodeVerdict};
+use crate::kube_view::{
+    CapabilityFinding, CapabilityState, KubeFinding, KubeVerdict, KubeView, NodeVerdict,
+};
 use crate::quorum_options::{QuorumOptions, with_data};
 use crate::remedy::Remedy;
 use crate::severity::Severity;
@@ -81,7 +83,9 @@ pub(super) enum Overall {
     Healthy,
     /// The evidence shows that the cluster works, but something is broken or missing.
     Degraded,
-    /// No link shows that the cluster is unusable, but an essential one was not checked.
+    /// The cluster runs what it has, but lacks a capability.
+    Limited,
+    /// No link shows that the cluster is unusable, but a capability has no evidence.
     Unconfirmed,
     /// An API server is ready, but a client would fail anyway.
     Unusable,
@@ -91,8 +95,14 @@ pub(super) enum Overall {
 }
 
 impl Overall {
-    /// Evaluates the links of the chain and the findings on the nodes.
-    pub(super) fn of(cluster: &KubeView<'_>, chain: &Chain, findings: &[KubeFinding]) -> Self {
+    /// Evaluates the links of the chain, and the findings on the nodes and the capabilities.
+    pub(super) fn of(
+        cluster: &KubeView<'_>,
+        chain: &Chain,
+        findings: &[KubeFinding],
+        capabilities: &[CapabilityFinding],
+    ) -> Self {
+        let has = |state| capabilities.iter().any(|it| it.state == state);
         let planes = || cluster.hosts().iter().filter(|node| node.control_plane);
         let seen = || {
             planes().filter(|node| {
@@ -111,7 +121,13 @@ impl Overall {
             matches!(one.verdict, NodeVerdict::Healthy | NodeVerdict::Unlisted)
                 && !one.declared_broken
         };
-        let runs_pods = |one: &KubeFinding| cluster.is_ready(&one.node);
+        // A node stays ready for a while after its kubelet has lost the API.
+        let is_silent = |one: &KubeFinding| {
+            let own =
+                chain.of_host.get(&one.host).filter(|_| one.host.is_some()).into_iter().flatten();
+            own.map(|at| &chain.broken[*at]).any(|it| it.link == Link::Endpoint)
+        };
+        let runs_pods = |one: &KubeFinding| cluster.is_ready(&one.node) && !is_silent(one);
         if seen().next().is_none() && !cluster.has_api() {
             Self::Unseen
         } else if !cluster.has_api() {
@@ -129,7 +145,11 @@ impl Overall {
                 && !findings.iter().any(runs_pods))
         {
             Self::Unusable
-        } else if is_unchecked(&[Link::Objects, Link::Admission, Link::Addons]) {
+        } else if has(CapabilityState::Failed) {
+            Self::Limited
+        } else if has(CapabilityState::NotChecked)
+            || is_unchecked(&[Link::Objects, Link::Admission, Link::Addons])
+        {
             Self::Unconfirmed
         } else if findings.iter().all(is_well) && chain.broken.iter().all(|it| it.link.is_etcd()) {
             Self::Healthy
@@ -143,7 +163,7 @@ impl Overall {
         match self {
             Self::Healthy if steps.is_empty() => (KubeVerdict::Ok, Severity::Ok),
             Self::Healthy => (KubeVerdict::Ok, Severity::Warning),
-            Self::Degraded => (KubeVerdict::Degraded, Severity::Warning),
+            Self::Degraded | Self::Limited => (KubeVerdict::Degraded, Severity::Warning),
             Self::Unconfirmed => (KubeVerdict::Degraded, Severity::Unknown),
             Self::Unusable => (KubeVerdict::Degraded, Severity::Critical),
             Self::ApiDown => (KubeVerdict::ApiDown, Severity::Critical),

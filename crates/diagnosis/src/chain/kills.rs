@@ -1,6 +1,6 @@
 //! Explains a static pod that was killed, and so has logged no error: by the kernel, or by the kubelet after a probe.
 
-use super::finding::{Fault, Pod, State, on_hosts};
+use super::finding::{Fault, Pod, State, Suspect, on_hosts};
 use super::known_errors;
 use super::pod_state::{runs, started};
 use super::subject::Node;
@@ -54,6 +54,47 @@ pub(super) fn repeated(node: &Node<'_>) -> Option<State> {
     Some(Fault { independent: false, ..fault }.into())
 }
 
+/// A static pod accepts the kubelet's probes. Otherwise it is killed every few minutes, and works in between.
+pub(super) fn probes(node: &Node<'_>, pod: Pod) -> Option<State> {
+    let (name, manifest) = (pod.name(), manifest(node, pod));
+    let (refusal, anonymous) =
+        (node.kube.facts.pods.refused_probes.get(name), anonymous(node, pod));
+    refusal.or(anonymous.as_ref()).filter(|_| node.kube.kubelet == Unit::Active)?;
+    let (remedy, settings): (_, &[&str]) = match anonymous {
+        Some(_) => (
+            format!(
+                "remove `--anonymous-auth=false` from {manifest} on WHO, or give it `tcpSocket` probes"
+            ),
+            &["anonymous-auth"],
+        ),
+        None => (
+            format!("correct the probes in {manifest} on WHO"),
+            &["Probe", "authentication-config"],
+        ),
+    };
+    let refusal = refusal.map(|it| format!("the kubelet's probe of {name} fails: {it}"));
+    let fault = Fault::new(
+        format!("{name} on WHO refuses the kubelet's probes, and will be killed"),
+        remedy,
+    );
+    let planes = node.host.cluster.hosts().iter().filter(|it| it.control_plane).count();
+    let suspects = vec![Suspect::named(&node.host.name, Some(pod), settings)];
+    Some(Fault { suspects, fatal: planes == 1, ..fault.seen(refusal).seen(anonymous) }.into())
+}
+
+/// Returns the evidence that an API server refuses its probes because they have no credentials.
+fn anonymous(node: &Node<'_>, pod: Pod) -> Option<String> {
+    let manifest =
+        node.kube.facts.manifests_of(pod.name()).next().filter(|_| pod == Pod::ApiServer)?;
+    manifest.flags.get("anonymous-auth").filter(|it| *it == "false")?;
+    let port = format!(":{}/", node.kube.layout.api_port);
+    manifest.spec.as_ref()?.probes().find(|it| it.contains(&port))?;
+    Some(
+        "`--anonymous-auth=false` rejects the kubelet's probes, which have no credentials"
+            .to_owned(),
+    )
+}
+
 /// Returns the fault of a pod that does not work because it was killed.
 pub(super) fn fault(node: &Node<'_>, pod: Pod, summary: &str) -> Option<Fault> {
     // An operator or a run may have stopped it once.
@@ -87,7 +128,8 @@ fn for_memory(node: &Node<'_>, pod: Pod, summary: &str) -> Option<Fault> {
     let Some(limit) = blamed_limit(node, pod) else { return Some(fault) };
     let manifest = manifest(node, pod);
     let remedy = format!("raise or remove `{LIMIT}` in {manifest} on WHO").into();
-    Some(Fault { remedy, ..fault.seen([format!("{manifest} has `{limit}`")]) })
+    let suspects = vec![Suspect::named(&node.host.name, Some(pod), &[LIMIT])];
+    Some(Fault { remedy, suspects, ..fault.seen([format!("{manifest} has `{limit}`")]) })
 }
 
 fn by_kubelet(node: &Node<'_>, pod: Pod, summary: &str, stops: &Stops) -> Fault {
@@ -104,16 +146,17 @@ fn by_kubelet(node: &Node<'_>, pod: Pod, summary: &str, stops: &Stops) -> Fault 
         (None, Some(logged)) => Some(format!("the kubelet logs: {logged}")),
         (None, None) => url.map(|url| format!("the kubelet probes {url}")),
     });
-    let flag = node.kube.facts.manifests_of(name).find_map(|it| it.flags.get("anonymous-auth"));
-    seen.extend(flag.filter(|it| *it == "false").map(|_| {
-        "`--anonymous-auth=false` rejects the kubelet's probes, which have no credentials"
-            .to_owned()
-    }));
     let what =
         format!("correct the probes in {manifest} on WHO, or find out why {name} fails them");
     let remedy = on_hosts(&what, &super::pod_state::log(&node.kube.layout.pod_log_dir, pod));
     // The probes of the other pods fail without etcd, and those of etcd without quorum.
     let has_peers = |(view, _): (&EtcdView<'_>, _)| view.quorum.present || view.quorum.voters == 1;
-    let independent = pod == Pod::Etcd && node.host.etcd.is_some_and(has_peers);
-    Fault { independent, ..Fault::new(summary, remedy).seen(seen) }
+    let independent =
+        pod == Pod::Etcd && node.host.etcd.is_some_and(has_peers) && probes(node, pod).is_none();
+    // A probe also fails if the process listens elsewhere.
+    let settings = &["Probe", "bind-address", "secure-port", "listen-metrics-urls", "limits.cpu"];
+    let is_certain = stops.failure.is_some() || stops.count > 1;
+    let suspects =
+        Vec::from_iter(is_certain.then(|| Suspect::named(&node.host.name, Some(pod), settings)));
+    Fault { suspects, independent, ..Fault::new(summary, remedy).seen(seen) }
 }

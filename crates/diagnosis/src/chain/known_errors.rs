@@ -19,6 +19,8 @@ enum Origin {
 
 /// Part of the error with which the kubelet refuses swap.
 pub(super) const SWAP: &str = "with swap on";
+/// Lower-case parts of the errors with which a pod exits while the API or etcd is down.
+pub(super) const NO_API: [&str; 3] = ["leader", "connection refused", "deadline exceeded"];
 /// What precedes the name of a flag that a process does not know.
 const UNKNOWN_FLAG: [&str; 2] = ["unknown flag", "flag provided but not defined"];
 /// The kubelet's reasons for not having an image, in lower case.

@@ -3,18 +3,20 @@
 use super::finding::{Fault, Link, Pod, State};
 use super::subject::{Host, Node};
 use super::{
-    api, clocks, disks, edges, etcd, host, kills, pods, repair, server, services, shared_keys,
-    stale,
+    api, authorization, clocks, disks, edges, edits, etcd, host, kills, network, pods, repair,
+    server, services, shared_keys, stale, workloads,
 };
 use crate::etcd_view::EtcdView;
 use crate::kube_view::{KubeView, NodeVerdict};
 use Link::{
-    Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Certificates, Clock,
-    Controller, Database, Disks, Edge, Endpoint, EtcdPod, EtcdUnit, Hostname, Identity, Kubelet,
-    Leases, Manifest, Memory, Mounts, Objects, Quorum, Restarts, Role, Runtime, Server, Shared,
-    Stale,
+    Access, Addons, Address, AdminKubeconfig, Admission, ApiServer, Authorization, Canary,
+    Capacity, Certificates, Clock, Controller, Database, Disks, Edge, Enabled, Endpoint, EtcdPod,
+    EtcdUnit, Hostname, Identity, Joining, Kubelet, Latency, Leases, Load, Manifest, Memory,
+    Mounts, Objects, Ports, Pressure, Probes, Quorum, Restarts, Role, Room, Runtime, Scheduling,
+    Server, Service, Shared, Stale, Starting, Workloads,
 };
 use indexmap::IndexMap;
+use rrecover_state::kube::activity::Awaited;
 use rrecover_state::kube::server::ServerFacts;
 use rrecover_state::wanted::WantedNode;
 
@@ -36,6 +38,7 @@ pub(super) const CHAIN: &[(Link, Check, &[Link])] = &[
     (Access, Check::Host(host::access), &[]),
     (Mounts, Check::Host(disks::mounted), &[]),
     (Identity, Check::Node(host::identity), &[]),
+    (Identity, Check::Cluster(etcd::one_cluster), &[]),
     (Address, Check::Node(host::address), &[]),
     (Hostname, Check::Node(host::hostname), &[]),
     (Clock, Check::Node(clocks::clock), &[]),
@@ -48,45 +51,72 @@ pub(super) const CHAIN: &[(Link, Check, &[Link])] = &[
     (Shared, Check::Node(shared_keys::check), &[]),
     (Runtime, Check::Node(services::runtime), &[Disks]),
     (Kubelet, Check::Node(services::kubelet), &[Clock, Disks, Certificates, Runtime]),
+    (Capacity, Check::Node(workloads::capacity), &[]),
     (Manifest(Pod::Etcd), Check::Node(|node| pods::manifest(node, Pod::Etcd)), &[]),
     (Manifest(Pod::ApiServer), Check::Node(|node| pods::manifest(node, Pod::ApiServer)), &[]),
     (Manifest(Pod::ControllerManager), Check::Node(|node| pods::manifest(node, Pod::ControllerManager)), &[]),
     (Manifest(Pod::Scheduler), Check::Node(|node| pods::manifest(node, Pod::Scheduler)), &[]),
+    (Ports, Check::Node(network::ports), &[]),
+    (Authorization, Check::Cluster(authorization::components), &[]),
+    (Probes(Pod::Etcd), Check::Node(|node| kills::probes(node, Pod::Etcd)), &[]),
+    (Probes(Pod::ApiServer), Check::Node(|node| kills::probes(node, Pod::ApiServer)), &[Manifest(Pod::Etcd), Ports, Authorization]),
+    (Probes(Pod::ControllerManager), Check::Node(|node| kills::probes(node, Pod::ControllerManager)), &[]),
+    (Probes(Pod::Scheduler), Check::Node(|node| kills::probes(node, Pod::Scheduler)), &[]),
     (Database, Check::Server(server::database), &[Disks]),
     (Server, Check::Server(server::unit), &[Clock, Disks, Certificates, Database]),
-    (EtcdUnit, Check::Host(etcd::unit), &[Access, Server]),
-    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::Etcd)]),
+    (EtcdUnit, Check::Host(etcd::unit), &[Access, Ports, Server]),
+    (EtcdPod, Check::Host(etcd::pod), &[Access, Address, Clock, Disks, Memory, Certificates, Runtime, Kubelet, Capacity, Manifest(Pod::Etcd), Ports, Probes(Pod::Etcd)]),
     (Quorum, Check::Cluster(etcd::quorum), &[Server, EtcdUnit, EtcdPod]),
+    (Latency, Check::Cluster(disks::latency), &[]),
     (Edge(Pod::ApiServer), Check::Node(edges::to_etcd),
-        &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum]),
-    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), EtcdPod, Quorum, Edge(Pod::ApiServer)]),
-    (ApiServer, Check::Server(server::api), &[Clock, Disks, Certificates, Database, Server, EtcdUnit, Quorum]),
-    (Restarts, Check::Node(kills::repeated), &[Memory, EtcdPod, Quorum, ApiServer]),
+        &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), Ports, Probes(Pod::Etcd), EtcdPod, Quorum]),
+    (ApiServer, Check::Node(pods::api_server), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Capacity, Manifest(Pod::ApiServer), Ports, Authorization,
+        Probes(Pod::Etcd), Probes(Pod::ApiServer), EtcdPod, Quorum, Latency, Edge(Pod::ApiServer)]),
+    (ApiServer, Check::Server(server::api), &[Clock, Disks, Certificates, Database, Server, EtcdUnit, Quorum, Latency]),
+    (Restarts, Check::Node(kills::repeated), &[Memory, Ports, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Probes(Pod::ControllerManager), Probes(Pod::Scheduler),
+        EtcdPod, Quorum, Latency, ApiServer]),
     (Objects, Check::Cluster(api::objects), &[Manifest(Pod::Etcd)]),
-    (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), ApiServer, Objects]),
-    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Clock, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), ApiServer, Objects]),
+    (Joining, Check::Cluster(authorization::joining), &[Authorization, Objects]),
+    (AdminKubeconfig, Check::Node(api::admin_kubeconfig), &[Access, Clock, Certificates, Manifest(Pod::ApiServer), Ports, Authorization, ApiServer, Objects]),
+    (Endpoint, Check::Node(api::endpoint), &[Access, Address, Clock, Certificates, Runtime, Kubelet, Manifest(Pod::ApiServer), Ports, Authorization, ApiServer, Objects]),
     (Endpoint, Check::Node(edges::unchecked), &[]),
-    (Admission, Check::Cluster(api::admission), &[Database, Quorum, Objects]),
+    (Admission, Check::Cluster(api::admission), &[Database, Quorum, Latency, Objects]),
+    (Load, Check::Cluster(workloads::load), &[Latency]),
     (Edge(Pod::ControllerManager), Check::Node(|node| Some(edges::to_api(node, Pod::ControllerManager.name())?.into())),
-        &[Access, Address, Clock, Certificates, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), ApiServer, Objects]),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Ports, Authorization, ApiServer, Objects]),
     (Edge(Pod::Scheduler), Check::Node(|node| Some(edges::to_api(node, Pod::Scheduler.name())?.into())),
-        &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), ApiServer, Objects]),
-    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer), Edge(Pod::ControllerManager), ApiServer, Restarts, Objects, Admission]),
-    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Edge(Pod::Scheduler), ApiServer, Restarts, Objects, Admission]),
+        &[Access, Address, Clock, Certificates, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer), Ports, Authorization, ApiServer, Objects]),
+    (Controller(Pod::ControllerManager), Check::Node(|node| pods::controller(node, Pod::ControllerManager)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Capacity, Manifest(Pod::ControllerManager), Manifest(Pod::ApiServer),
+        Ports, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Probes(Pod::ControllerManager), Latency, Edge(Pod::ControllerManager), ApiServer, Restarts, Objects, Admission, Load]),
+    (Controller(Pod::Scheduler), Check::Node(|node| pods::controller(node, Pod::Scheduler)), &[Clock, Disks, Memory, Certificates, Runtime, Kubelet, Capacity, Manifest(Pod::Scheduler), Manifest(Pod::ApiServer),
+        Ports, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Probes(Pod::Scheduler), Latency, Edge(Pod::Scheduler), ApiServer, Restarts, Objects, Admission, Load]),
     (Controller(Pod::ControllerManager), Check::Server(|_, it| server::pod(it, Pod::ControllerManager)), &[Server, Quorum, ApiServer]),
     (Controller(Pod::Scheduler), Check::Server(|_, it| server::pod(it, Pod::Scheduler)), &[Server, Quorum, ApiServer]),
+    (Enabled, Check::Node(workloads::enabled), &[]),
     (Stale(None), Check::Node(stale::kubelet), &[Runtime, Kubelet, Admission]),
     (Stale(Some(Pod::ApiServer)), Check::Node(stale::api_server), &[Shared, Kubelet, Manifest(Pod::ApiServer)]),
     (Stale(Some(Pod::ControllerManager)), Check::Node(|node| stale::controller(node, Pod::ControllerManager)),
         &[Shared, Kubelet, Manifest(Pod::ControllerManager), Admission]),
     (Stale(Some(Pod::Scheduler)), Check::Node(|node| stale::controller(node, Pod::Scheduler)),
         &[Shared, Kubelet, Manifest(Pod::Scheduler), Admission]),
-    (Leases, Check::Cluster(api::leases), &[Server, Quorum, Restarts, Objects, Admission, Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
+    (Leases, Check::Cluster(api::leases), &[Server, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Quorum, Latency, Restarts, Objects, Admission, Load,
+        Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
         Edge(Pod::ControllerManager), Edge(Pod::Scheduler), Stale(Some(Pod::ControllerManager)), Stale(Some(Pod::Scheduler))]),
-    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
+    (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, Authorization, Latency, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
     (Link::Node, Check::Server(server::node), &[Clock, Disks, Certificates, Database, Server, ApiServer, Objects, Admission]),
     (Role, Check::Node(api::role), &[ApiServer, Objects, AdminKubeconfig, Admission]),
-    (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases]),
+    (Pressure, Check::Node(workloads::pressure), &[Disks]),
+    (Pressure, Check::Server(|node, _| workloads::pressure(node)), &[Disks]),
+    (Starting, Check::Node(workloads::starting), &[Runtime, Kubelet, Authorization, Endpoint, Link::Node, Pressure]),
+    (Starting, Check::Server(|node, _| workloads::starting(node)), &[Server, Authorization, Link::Node, Pressure]),
+    (Workloads, Check::Cluster(|cluster, _| workloads::handled(cluster, Awaited::Controller)),
+        &[Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Latency, Restarts, Admission, Load, Edge(Pod::ControllerManager), Controller(Pod::ControllerManager), Enabled, Leases]),
+    (Scheduling, Check::Cluster(|cluster, _| workloads::handled(cluster, Awaited::Scheduler)),
+        &[Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Latency, Restarts, Admission, Load, Edge(Pod::Scheduler), Controller(Pod::Scheduler), Leases]),
+    (Room, Check::Cluster(workloads::room), &[Pressure, Starting]),
+    (Service, Check::Cluster(network::service), &[Address, Ports]),
+    (Addons, Check::Cluster(api::addons), &[Quorum, Objects, Admission, Leases, Workloads, Scheduling, Room, Service]),
+    (Canary, Check::Cluster(workloads::canary), &[Authorization, Objects, Admission, Enabled, Leases, Starting, Workloads, Scheduling, Room]),
 ];
 
 impl Host<'_> {
@@ -110,9 +140,17 @@ impl Host<'_> {
         let mut state = self.check(check)?;
         if let State::Broken(fault) = &mut state {
             clocks::without_idle_renewal(self.cluster, fault);
+            self.trace(fault, true);
             repair::of_host(self, link, fault);
         }
         Some(state)
+    }
+
+    /// Adds the edits of the fault's suspects on this host to its changes.
+    fn trace(&self, fault: &mut Fault, is_of_host: bool) {
+        for suspect in fault.suspects.clone().iter().rev().filter(|it| it.host == self.name) {
+            self.node().inspect(|node| edits::add(node, suspect, fault, is_of_host));
+        }
     }
 }
 
@@ -145,12 +183,25 @@ impl Chain {
             if let Check::Cluster(check) = check {
                 let mut state = check(cluster, etcd);
                 if let Some(State::Broken(fault)) = &mut state {
-                    repair::of_cluster(cluster, *link, fault);
+                    let suspected = fault.suspects.first().and_then(|it| hosts.get(&it.host));
+                    suspected.inspect(|host| host.trace(fault, false));
+                    repair::of_cluster(cluster, &hosts, *link, fault);
                 }
                 chain.add(None, *link, needs, state);
             }
             for host in hosts.values() {
                 chain.add(Some(&host.name), *link, needs, host.examine(*link, check));
+            }
+        }
+        chain
+    }
+
+    /// Checks only the links of the whole cluster.
+    pub(super) fn of_cluster(cluster: &KubeView<'_>, etcd: &EtcdView<'_>) -> Self {
+        let mut chain = Self::default();
+        for (link, check, needs) in CHAIN {
+            if let Check::Cluster(check) = check {
+                chain.add(None, *link, needs, check(cluster, etcd));
             }
         }
         chain
@@ -182,9 +233,11 @@ impl Chain {
             let earlier = &self.broken[*at];
             let same_file = fault.file.is_some() && earlier.fault.file == fault.file;
             let is_near = host.is_some() || matches!(link, Quorum | Objects);
+            // Load may explain any timeout, but no fault for which a repair is known.
+            let is_vague = matches!(earlier.link, Latency | Load) && !fault.repairs.is_empty();
             same_file
                 || (is_near && earlier.link.explains_all())
-                || (!fault.independent && needs.contains(&earlier.link))
+                || (!fault.independent && !is_vague && needs.contains(&earlier.link))
         };
         let earlier = if host.is_some() {
             let near = [&host, &None, &fault.via];

@@ -2,15 +2,19 @@
 //!
 //! `links` has that list. Each link holds, is broken, or was not checked. A broken link is a cause, unless a link that
 //! it depends on is broken too: then it is a consequence. `summary` turns the result into a verdict and advice, and
-//! `repair` finds the change that repairs a cause. Repairs go back to what `reference` says that the host last ran.
+//! `repair` finds the change that repairs a cause. Repairs go back to what `reference` says that the host last ran,
+//! or revert what `edits` finds. `capabilities` has the evidence without which the cluster is not called working.
 
 mod api;
+mod authorization;
+mod capabilities;
 mod changes;
 mod clocks;
 mod containers;
 mod copies;
 pub mod disks;
 mod edges;
+mod edits;
 mod etcd;
 mod evidence;
 pub mod finding;
@@ -20,6 +24,7 @@ mod kills;
 mod known_errors;
 mod links;
 mod messages;
+mod network;
 mod obstacles;
 mod own_state;
 mod pod_state;
@@ -37,8 +42,12 @@ mod summary;
 #[cfg(test)]
 mod tests;
 mod transaction;
+mod unit_files;
 mod unit_state;
 mod unread;
+mod workloads;
+#[cfg(test)]
+mod workloads_tests;
 
 pub use api::{original_data, started_empty};
 pub use disks::unmounted;

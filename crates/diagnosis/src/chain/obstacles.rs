@@ -16,6 +16,8 @@ pub struct Obstacles {
     pub remedies: Vec<Remedy>,
     /// The evidence beyond the members' own reasons, such as a kubelet that exits, each prefixed with its host.
     pub evidence: Vec<String>,
+    /// Whether a firewall is among them. It would block a new member too.
+    pub has_firewall: bool,
 }
 
 /// Returns what keeps these members from starting. Members that answer, or have no usable data, are skipped.
@@ -42,5 +44,6 @@ pub fn obstacles(view: &EtcdView<'_>, nodes: &[&EtcdNode<'_>]) -> Obstacles {
         summaries: summaries(&roots, &cluster),
         remedies: remedies(&roots, &cluster),
         evidence,
+        has_firewall: roots.iter().any(|it| it.link == Link::Ports),
     }
 }

@@ -151,7 +151,12 @@ pub(super) fn of_runtime(host: &Host<'_>) -> Option<Fault> {
     let remedy = format!(
         "stop containerd and its containers on WHO, move the contents of {root} aside, and pull or import the images again"
     );
-    let fault = Fault::new("containerd's database on WHO is damaged", remedy)
-        .seen([format!("containerd cannot read {path}: {error}")]);
+    let fault = if error.contains("no such file") {
+        Fault::new("containerd's layers on WHO are gone", remedy)
+            .seen([format!("the layers that {path} lists are gone: {error}")])
+    } else {
+        Fault::new("containerd's database on WHO is damaged", remedy)
+            .seen([format!("containerd cannot read {path}: {error}")])
+    };
     Some(Fault { independent: true, file: Some(path.clone()), ..fault })
 }

@@ -1,12 +1,13 @@
 //! Checks the static pods of the control plane: their manifests, the files that these name, and their containers.
 
-use super::finding::{Fault, Pod, State};
+use super::finding::{Fault, Pod, State, Suspect};
 use super::pod_state::{log, not_started, runs, started};
 use super::subject::Node;
 use super::{changes, containers, kills, known_errors};
 use crate::kube_view::NodeVerdict;
 use crate::remedy::Remedy;
-use rrecover_state::kube::facts::MISSING;
+use rrecover_state::kube::facts::{MISSING, PodFacts};
+use rrecover_state::kube::last_ran::PodSpec;
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::paths::Deployment;
 use rrecover_state::status::Unit;
@@ -60,7 +61,7 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
     let elsewhere = match pod {
         Pod::Etcd => etcd.is_some_and(|etcd| etcd.enabled),
         _ => node.kube.manifests.contains_key(name),
-    };
+    } || is_misdirected(node, pod);
     let is_running = runs(node, pod) && node.kube.kubelet == Unit::Active;
     let may_define =
         |it: &PodManifest| it.error.is_some() || it.image.contains(name) || it.name.contains(name);
@@ -79,6 +80,7 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
         fault = Fault::new("the kubelet on WHO does not read the manifests", remedy)
             .seen([format!("the kubelet's `staticPodPath` is {is}")]);
         fault.file = Some(directory.to_owned());
+        fault.suspects = vec![Suspect::named(&node.host.name, None, &["staticPodPath"])];
     } else if error.is_none()
         && pod == Pod::Etcd
         && etcd.is_some_and(|it| it.unit == Unit::Inactive)
@@ -92,6 +94,14 @@ fn absent(node: &Node<'_>, pod: Pod, directory: &str) -> Option<Fault> {
     // It may have answered the probe a moment before it closed its port.
     let is_stopping = is_running && pod == Pod::ApiServer;
     Some(if is_stopping { fault.verdict(NodeVerdict::ApiServerDown) } else { fault })
+}
+
+/// Whether the usual directory, which the kubelet does not read, has this pod, and all the pods that it does read.
+pub(super) fn is_misdirected(node: &Node<'_>, pod: Pod) -> bool {
+    let PodFacts { manifests, unread_manifests: usual, .. } = &node.kube.facts.pods;
+    let settings = |it: &PodManifest| it.spec.as_ref().map(PodSpec::settings);
+    usual.iter().any(|it| it.name == pod.name())
+        && manifests.iter().all(|read| usual.iter().any(|it| settings(it) == settings(read)))
 }
 
 /// Finds a path in the manifest that is not on a volume, or a file that is damaged.
@@ -110,9 +120,11 @@ fn unusable(node: &Node<'_>, pod: Pod, manifest: &PodManifest) -> Option<Fault> 
     {
         let summary =
             "etcd on WHO keeps its data inside its container, and starts empty".to_owned();
-        return Some(unmounted(summary, "data-dir", data));
+        let suspects =
+            vec![Suspect::named(&node.host.name, Some(pod), &["data-dir", "volumeMounts"])];
+        return Some(Fault { suspects, ..unmounted(summary, "data-dir", data) });
     }
-    manifest.inputs().find_map(|(flag, path)| match manifest.on_host(path) {
+    let fault = manifest.inputs().find_map(|(flag, path)| match manifest.on_host(path) {
         Some(file) => {
             let summary = format!("{name} on WHO needs a damaged file");
             Some(known_errors::damaged_file(&summary, &file, facts.inputs.damaged.get(&file)?))
@@ -122,7 +134,8 @@ fn unusable(node: &Node<'_>, pod: Pod, manifest: &PodManifest) -> Option<Fault> 
             Some(unmounted(format!("{name} on WHO cannot see a file that it needs"), flag, path))
         }
         None => None,
-    })
+    })?;
+    Some(Fault { suspects: vec![Suspect::named(&node.host.name, Some(pod), &[])], ..fault })
 }
 
 /// Returns the fault of a pod that does not work. It quotes the container's last exit, or the kubelet's reason for not
@@ -169,8 +182,16 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
     }
     Fault {
         changes: changes::of_pod(node, pod),
+        suspects: suspects(node, pod),
         ..fault.seen(quote).seen(kills::suspected_limit(node, pod))
     }
+}
+
+/// Returns the suspects of a pod that does not work: its manifest, and what the error quotes of the kubelet's settings.
+pub(super) fn suspects(node: &Node<'_>, pod: Pod) -> Vec<Suspect> {
+    let host = &node.host.name;
+    let kubelet = error(node, pod).map(|_| Suspect::named(host, None, &[]));
+    [Suspect::failing(host, Some(pod))].into_iter().chain(kubelet).collect()
 }
 
 /// Returns all errors of a pod that does not work: its last exit, its connection to etcd, the kubelet's, and the

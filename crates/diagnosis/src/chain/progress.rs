@@ -1,6 +1,7 @@
 //! Tells a recovery which repairs are due, when they have taken effect, and what is still broken.
 
 use super::finding::{Link, Pod};
+use super::known_errors::NO_API;
 use super::links::{Broken, Chain};
 use super::messages::summaries;
 use super::subject::{Host, Node};
@@ -14,9 +15,6 @@ use rrecover_state::wanted::WantedCluster;
 
 /// How many seconds a server may take from its start until its node and controllers work.
 pub const SERVER_START: u32 = 60;
-
-/// Lower-case parts of the errors with which a pod exits while the API or etcd is down.
-const NO_API: [&str; 3] = ["leader", "connection refused", "deadline exceeded"];
 
 /// Returns the repairs of all causes, in the order of the chain, without those that the run has tried.
 pub fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
@@ -34,8 +32,16 @@ pub fn repairs(view: &EtcdView<'_>) -> Vec<HostRepair> {
 fn was_repaired(wanted: &WantedCluster, broken: &Broken) -> bool {
     let is_left =
         |it: &HostRepair| it.is_choice && !it.is_confirmed(&wanted.consent.confirmed_repairs);
-    !broken.fault.repairs.iter().any(is_left)
-        && wanted.progress.repaired.iter().any(|repair| broken.host.as_ref() == Some(&repair.host))
+    let is_for_it = |repair: &HostRepair| match &broken.host {
+        Some(host) => *host == repair.host,
+        None if broken.link == Link::Authorization => {
+            repair.pod.is_some() || repair.leaves.is_some()
+        }
+        None => {
+            broken.fault.suspects.iter().any(|it| it.host == repair.host && repair.leaves.is_some())
+        }
+    };
+    !broken.fault.repairs.iter().any(is_left) && wanted.progress.repaired.iter().any(is_for_it)
 }
 
 /// Whether what was just repaired may still be starting, and no further repair is certain to be needed.

@@ -9,7 +9,6 @@ use indexmap::IndexSet;
 use rrecover_base::units::local_time;
 use rrecover_state::kube::facts::EMPTY;
 use rrecover_state::kube::server::{Datastore, ServerFacts};
-use rrecover_state::kube::status::KubeHost;
 use rrecover_state::status::{ClusterStatus, Salvage, Unit};
 use rrecover_state::warning::Warning;
 
@@ -177,18 +176,26 @@ fn logged(node: &Node<'_>, server: &ServerFacts, summary: &str, seen: String) ->
     fault
 }
 
-/// Returns the evidence that a server has lost its data, and has started a new cluster with its old credentials.
-pub(super) fn started_empty(cluster: &KubeView<'_>, kube: &KubeHost) -> Option<String> {
-    let server = kube.facts.server.as_ref()?;
-    let (born, created) = server.born.zip(server.created)?;
-    (created - born > FIRST_START && kube.facts.system.now - created < IN_USE).then_some(())?;
-    let (born, created, root) = (local_time(born), local_time(created), &server.root);
+/// Returns the evidence that a server has lost its data and has started a new cluster: it has older credentials, or
+/// a datastore that was last written before.
+pub(super) fn started_empty(cluster: &KubeView<'_>, host: &str) -> Option<String> {
+    let status = cluster.status.hosts.get(host)?;
+    let (now, server) = (status.kube()?.facts.system.now, status.server()?);
+    let created = server.created.filter(|at| now - at < IN_USE)?;
+    let newest = status.etcd.as_ref().and_then(|it| it.marks.left_behind.first());
     let datastore = match &server.datastore {
         Datastore::Sqlite { path, .. } => path,
         _ => "the datastore",
     };
-    let seen = format!(
-        "the credentials in {root} are from {born}, but the objects in {datastore} only from {created}"
-    );
+    let since = local_time(created);
+    let seen = if let Some(born) = server.born.filter(|born| created - born > FIRST_START) {
+        let (born, root) = (local_time(born), &server.root);
+        format!(
+            "the credentials in {root} are from {born}, but the objects in {datastore} only from {since}"
+        )
+    } else {
+        newest.filter(|it| it.at <= created)?;
+        format!("the objects in {datastore} are only from {since}, and have replaced older data")
+    };
     Warning::STARTED_EMPTY.raise(&cluster.wanted.consent.acknowledged, &seen)
 }

@@ -1,7 +1,8 @@
 //! Checks the two systemd units that run the static pods: the container runtime and the kubelet.
 
-use super::finding::{Fault, State, on_hosts};
+use super::finding::{Fault, State, Suspect, on_hosts};
 use super::subject::{Host, Node};
+use super::unit_files::{self, WrongCommand};
 use super::unit_state::{JUST_STARTED, log};
 use super::{changes, containers, host, known_errors, own_state};
 use crate::kube_view::NodeVerdict;
@@ -52,7 +53,9 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
     {
         // kubeadm's packages start a kubelet that exits until the host joins.
         host::not_a_node(node.host.wanted?).verdict(NodeVerdict::KubeletDown)
-    } else if let Some(fault) = unconfigured(node) {
+    } else if let Some(fault) =
+        wrong_command(node).map(|it| it.fault()).or_else(|| unconfigured(node))
+    {
         Fault {
             verdict: (kube.kubelet != Unit::Active).then_some(NodeVerdict::KubeletDown),
             ..fault
@@ -70,7 +73,14 @@ pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {
             service.needs.iter().find_map(|it| kube.facts.inputs.damaged.get_key_value(it))?;
         known_errors::damaged_file("the kubelet on WHO needs a damaged file", path, damage)
     };
-    Some(with_changes(node, service, fault))
+    let is_failing = kube.is_node() && (exits(node) || fault.file.is_some());
+    let suspects = Vec::from_iter(is_failing.then(|| Suspect::failing(&node.host.name, None)));
+    Some(with_changes(node, service, Fault { suspects, ..fault }))
+}
+
+/// Finds the file that starts the kubelet with a wrong command.
+pub(super) fn wrong_command<'a>(node: &Node<'a>) -> Option<WrongCommand<'a>> {
+    WrongCommand::find(node, unconfigured(node).is_some())
 }
 
 /// Whether the kubelet was started, and does not stay running.
@@ -185,5 +195,9 @@ pub(super) fn is_absent(damage: &str) -> bool {
 
 /// Adds what has recently changed about a service.
 pub(super) fn with_changes(node: &Node<'_>, service: &Service, fault: Fault) -> State {
-    Fault { changes: changes::of_service(node.host, &node.kube.facts, service), ..fault }.into()
+    let is_compared = service.exit.is_some() && node.host.record().is_none();
+    let mut changes = if is_compared { unit_files::differences(node, service) } else { Vec::new() };
+    changes.truncate(changes::MOST);
+    changes.extend(changes::of_service(node.host, &node.kube.facts, service));
+    Fault { changes, ..fault }.into()
 }

@@ -5,9 +5,11 @@ use super::finding::{Fault, Link, Pod, State};
 use super::health::Overall;
 use super::links::{Broken, Chain};
 use super::messages::{fill, remedies, summaries};
-use super::{api, pod_state};
+use super::{api, capabilities, pod_state};
 use crate::etcd_view::EtcdView;
-use crate::kube_view::{KubeDiagnosis, KubeFinding, KubeView, NodeVerdict};
+use crate::kube_view::{
+    CapabilityFinding, CapabilityState, KubeDiagnosis, KubeFinding, KubeView, NodeVerdict,
+};
 use crate::remedy::Remedy;
 use crate::verdict::Diagnosis;
 use indexmap::IndexSet;
@@ -152,6 +154,7 @@ pub fn judge(wanted: &WantedCluster, status: &ClusterStatus) -> Option<KubeDiagn
         cluster_uid: summary.cluster.cluster_uid(),
         api_servers: summary.cluster.ready_apis().map(str::to_owned).collect(),
         findings: summary.findings,
+        capabilities: summary.capabilities,
     })
 }
 
@@ -172,6 +175,7 @@ struct Summary<'a> {
     cluster: KubeView<'a>,
     chain: Chain,
     findings: Vec<KubeFinding>,
+    capabilities: Vec<CapabilityFinding>,
     state: Overall,
 }
 
@@ -189,7 +193,9 @@ impl<'a> Summary<'a> {
         if status.unconfirmed_salvage().is_some() {
             chain.broken.iter_mut().for_each(explain_hold);
         }
-        Self { state: Overall::of(&cluster, &chain, &findings), cluster, chain, findings }
+        let capabilities = capabilities::of(&cluster, &chain);
+        let state = Overall::of(&cluster, &chain, &findings, &capabilities);
+        Self { cluster, chain, findings, capabilities, state }
     }
 
     fn causes(&self) -> impl Iterator<Item = &Broken> {
@@ -206,9 +212,17 @@ impl<'a> Summary<'a> {
             Link::Endpoint => self.causes().all(|it| it.host != *host),
             link => *link != Link::Node,
         });
-        unchecked.map(|(host, _, why)| {
+        let links = unchecked.map(|(host, _, why)| {
             host.as_ref().map_or_else(|| why.clone(), |host| format!("{host}: {why}"))
-        })
+        });
+        // Without the API or one of its lists, the reason is known.
+        let is_explained =
+            self.chain.unchecked.iter().any(|it| it.0.is_none() && it.1 != Link::Canary);
+        let is_due = self.state == Overall::Unconfirmed && self.cluster.has_api() && !is_explained;
+        let open =
+            self.capabilities.iter().filter(|it| is_due && it.state == CapabilityState::NotChecked);
+        let open: Vec<_> = open.map(|it| it.evidence.clone()).collect();
+        links.chain((!open.is_empty()).then(|| open.join("; ")))
     }
 
     /// Describes Kubernetes in one sentence that names `causes`.
@@ -236,6 +250,7 @@ impl<'a> Summary<'a> {
                 return format!("Kubernetes is healthy: {count}, {but}");
             }
             Overall::Degraded => format!("Kubernetes works ({count}), but is degraded"),
+            Overall::Limited => format!("Kubernetes does not fully work ({count})"),
             Overall::Unconfirmed => format!("cannot confirm that Kubernetes works ({count})"),
             Overall::Unusable => format!("Kubernetes does not work ({count})"),
             Overall::ApiDown => format!("the Kubernetes API is down ({count})"),

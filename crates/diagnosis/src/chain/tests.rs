@@ -16,16 +16,16 @@ use rrecover_state::kube::service::Exit;
 use rrecover_state::kube::status::{Components, KubeHost};
 use rrecover_state::status::Unit;
 
-fn concluded(Cluster { wanted, status }: &Cluster) -> (Conclusion, Severity) {
+pub(super) fn concluded(Cluster { wanted, status }: &Cluster) -> (Conclusion, Severity) {
     let etcd = diagnosis(&EtcdView::new(wanted, status), Vec::new());
     (conclude(wanted, status, &etcd), judge(wanted, status).unwrap().severity)
 }
 
-fn links(conclusion: &Conclusion) -> Vec<Link> {
+pub(super) fn links(conclusion: &Conclusion) -> Vec<Link> {
     conclusion.causes.iter().map(|cause| cause.link).collect()
 }
 
-fn on_planes(change: impl Fn(&mut KubeHost)) -> Cluster {
+pub(super) fn on_planes(change: impl Fn(&mut KubeHost)) -> Cluster {
     ["c1", "c2", "c3"].iter().fold(whole(), |cluster, host| cluster.host(host, &change))
 }
 

@@ -12,7 +12,10 @@ mod view;
 use rrecover_state::status::{ClusterStatus, HostStatus, Unit};
 use rrecover_state::wanted::{Baseline, WantedCluster, WantedNode};
 pub use unlisted_etcd::unlisted_etcd;
-pub use verdict::{KubeDiagnosis, KubeFinding, KubeVerdict, NodeVerdict};
+pub use verdict::{
+    Capability, CapabilityFinding, CapabilityState, KubeDiagnosis, KubeFinding, KubeVerdict,
+    NodeVerdict,
+};
 pub use view::KubeView;
 
 /// Returns the outages that already exist when a run starts.

@@ -15,12 +15,58 @@ pub struct KubeDiagnosis {
     pub sentence: String,
     /// One finding for each inventory host, then one for each node that is missing from the inventory.
     pub findings: Vec<KubeFinding>,
+    /// What a working cluster does, each with its evidence.
+    #[serde(default)]
+    pub capabilities: Vec<CapabilityFinding>,
     /// The UID of the namespace `kube-system`, the cluster's identity.
     pub cluster_uid: Option<String>,
     /// The hosts whose API server answers and is ready.
     pub api_servers: Vec<String>,
     /// The recommended next step; empty if everything is healthy.
     pub next: String,
+}
+
+/// One thing that a working cluster does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Capability {
+    /// It takes writes.
+    Writes,
+    /// Its controllers act.
+    Controllers,
+    /// Pods are scheduled, start, and get a network.
+    Pods,
+    /// Clients reach the API through its endpoint and its Service.
+    Access,
+    /// A node can join, and renew its certificate.
+    Joining,
+    /// etcd keeps up.
+    Datastore,
+}
+
+/// What is known about a capability.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CapabilityState {
+    /// There is evidence that the cluster has it.
+    Shown,
+    /// There is evidence that the cluster lacks it.
+    Failed,
+    /// There is no evidence either way.
+    NotChecked,
+    /// The cluster is built without it.
+    NotApplicable,
+}
+
+/// The diagnosis of one capability.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CapabilityFinding {
+    /// The capability.
+    pub capability: Capability,
+    /// What is known about it.
+    pub state: CapabilityState,
+    /// What shows that state, or what is unknown.
+    pub evidence: String,
 }
 
 /// The state of Kubernetes as a whole.

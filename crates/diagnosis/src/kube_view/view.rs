@@ -1,6 +1,7 @@
 //! Defines the view of Kubernetes, with the questions that it answers.
 
 use super::verdict::{KubeFinding, NodeVerdict};
+use rrecover_state::kube::activity::Waiting;
 use rrecover_state::kube::status::{ApiView, NodeView};
 use rrecover_state::status::{ClusterStatus, HostStatus};
 use rrecover_state::wanted::{WantedCluster, WantedNode};
@@ -87,6 +88,16 @@ impl<'a> KubeView<'a> {
 
     pub fn node(&self, name: &str) -> Option<&'a NodeView> {
         self.named.get(name).copied()
+    }
+
+    /// Returns all nodes, also those outside the inventory.
+    pub fn nodes(&self) -> &'a [NodeView] {
+        self.nodes.unwrap_or_default()
+    }
+
+    /// Returns the objects that wait for the cluster, as the first API server that knows has listed them.
+    pub(crate) fn waiting(&self) -> &'a [Waiting] {
+        self.apis.iter().find_map(|(_, api)| api.activity.waiting.as_deref()).unwrap_or_default()
     }
 
     /// Returns the names of all nodes, also those outside the inventory.

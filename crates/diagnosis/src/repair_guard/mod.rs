@@ -142,12 +142,16 @@ fn differs(effect: &Effect) -> Option<Vec<Objection>> {
 
 /// An edit is reverted only if it is the cause. Otherwise it may have worked, or may work once the cause is gone.
 fn unexplained_edits(effect: &Effect) -> Option<Vec<Objection>> {
-    let Settings { is_latest, present, has_all_flags, error, result, .. } =
+    let Settings { last, is_latest, present, has_all_flags, error, result, .. } =
         effect.settings.as_ref()?;
     let result = result.as_deref()?;
     let is_blamed = |line: &str| error.as_ref().is_some_and(|error| blames(error, line));
     let (dropped, added) = (only_in(present, result), only_in(result, present));
     if error.is_some() && !dropped.clone().chain(added.clone()).any(is_blamed) {
+        // The same lines may already show how the result differs from what last ran.
+        if last.as_ref() == Some(present) && present != result {
+            return objection(["no error of the process names these settings".to_owned()]);
+        }
         let lines = diff(present, result).into_iter();
         return objection(lines.map(|line| format!("{line} (the error does not name it)")));
     }

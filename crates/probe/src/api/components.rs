@@ -1,7 +1,8 @@
 //! Finds outages of the cluster components that applications depend on, in the objects that a probe has listed.
 
-use super::objects::{COMPONENTS, DAEMON_SETS, DEPLOYMENTS, Objects, each, readiness, text};
-use jiff::Timestamp;
+use super::objects::{
+    COMPONENTS, DAEMON_SETS, DEPLOYMENTS, Objects, each, full_name, readiness, seconds, text,
+};
 use rrecover_state::kube::status::{Components, NodeView, Outage};
 use serde_json::Value;
 
@@ -84,10 +85,6 @@ fn workloads<'a>(
     sets.iter().map(|it| ("DaemonSet", it)).chain(deployments.iter().map(|it| ("Deployment", it)))
 }
 
-fn full_name(object: &Value) -> String {
-    format!("{}/{}", text(object, "/metadata/namespace"), text(object, "/metadata/name"))
-}
-
 fn short((kind, object): (&'static str, &Value)) -> Option<Short> {
     let count = |pointer| {
         object.pointer(pointer).and_then(|it| usize::try_from(it.as_u64()?).ok()).unwrap_or(0)
@@ -156,10 +153,6 @@ fn servers_of_proxy(map: &Value) -> Vec<(String, String)> {
     servers
         .map(|(_, url)| (format!("ConfigMap {}", full_name(map)), url.trim().to_owned()))
         .collect()
-}
-
-fn seconds(time: &str) -> Option<i64> {
-    time.parse().ok().map(Timestamp::as_second)
 }
 
 fn pod(object: &Value) -> Pod<'_> {

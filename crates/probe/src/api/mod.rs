@@ -1,5 +1,6 @@
 //! Asks a host's own API server: in a probe, for its readiness and the cluster's objects, and later with single requests.
 
+mod activity;
 pub(crate) mod client;
 mod components;
 pub(crate) mod objects;
@@ -8,12 +9,14 @@ pub(crate) mod server;
 mod session;
 #[cfg(test)]
 mod tests;
+pub(crate) mod waiting;
 
 use crate::collector::{Answers, Asked, all};
 use crate::node::processes::Clock;
 use crate::scrubber::redact_quote;
 use client::Client;
 use objects::{COMPONENTS, NODES, Objects, SYSTEM, each};
+use rrecover_state::kube::activity::Activity;
 use rrecover_state::kube::facts::{ApiFacts, DryRun};
 use rrecover_state::kube::status::ApiView;
 use rrecover_state::layout::KubeLayout;
@@ -69,6 +72,7 @@ impl Questions<'_> {
     /// Asks all of them. A healthy server answers in one round trip.
     pub(crate) fn ask(&self) -> Asked<Api> {
         let clock = Clock::read(self.host);
+        let early = self.activity_at_once();
         let (said, first) = self.readiness()?;
         let mut api = Api::default();
         let last = said.lines().map(str::trim).rfind(|it| !it.is_empty());
@@ -87,6 +91,11 @@ impl Questions<'_> {
             let (pending, write) = (self.pending_csrs(&session), self.dry_run(&session));
             let (keys, unlisted) =
                 (self.token_keys(&session), self.list_objects(&session, &mut api)?);
+            view.nodes = api.objects.nodes();
+            let activity = match view.nodes.as_deref().filter(|_| !self.client.is_old) {
+                Some(nodes) => self.activity(early?, &api.objects, nodes, clock?.now),
+                None => Ok(Activity::default()),
+            };
             api.facts.token_keys = keys?;
             (view.pending_csrs, api.facts.write) = (pending?, write?);
             api.facts.webhooks = if matches!(api.facts.write, None | Some(DryRun::Admitted)) {
@@ -94,7 +103,7 @@ impl Questions<'_> {
             } else {
                 self.webhooks()?
             };
-            (view.cluster_uid, view.nodes) = (api.objects.of_system("uid"), api.objects.nodes());
+            (view.cluster_uid, view.activity) = (api.objects.of_system("uid"), activity?);
             view.components =
                 components::read(&api.objects, unlisted, view.nodes.as_deref(), clock?.now);
             api.facts.revision = api.objects.revision();
@@ -156,7 +165,7 @@ impl Questions<'_> {
         ];
         let is_silent = ["refused", "imeout", "deadline"].iter().any(|it| error.contains(it));
         let Some(error) = error.lines().next_back().filter(|_| !is_silent) else { return Ok(()) };
-        let second = format!("{}/super-admin.conf", self.layout.config_dir);
+        let second = self.layout.super_admin_conf();
         let words = [
             "--kubeconfig",
             &second,

@@ -21,6 +21,10 @@ pub(super) const KUBE_PROXY: &str =
 pub(super) const COMPONENTS: [&str; 6] =
     [DAEMON_SETS, API_SERVICES, DEPLOYMENTS, LEASES, KUBEADM_CONFIG, KUBE_PROXY];
 
+/// The conditions of a node under which it gets no new pods.
+const PRESSURES: [&str; 4] =
+    ["DiskPressure", "MemoryPressure", "PIDPressure", "NetworkUnavailable"];
+
 /// Parses the JSON document in a client's output, which warnings may precede.
 pub(super) fn document(output: &str) -> Option<Value> {
     let start = if output.starts_with('{') { 0 } else { output.find("\n{")? };
@@ -76,9 +80,24 @@ pub(crate) fn each<'a>(object: &'a Value, pointer: &str) -> std::slice::Iter<'a,
     object.pointer(pointer).and_then(Value::as_array).map_or(&[][..], Vec::as_slice).iter()
 }
 
+/// Returns a condition of an object, or null.
+pub(super) fn condition<'a>(object: &'a Value, kind: &str) -> &'a Value {
+    each(object, "/status/conditions").find(|it| it["type"] == kind).unwrap_or(&Value::Null)
+}
+
 /// Returns the condition `Ready` of a node or pod, or null.
 pub(super) fn readiness(object: &Value) -> &Value {
-    each(object, "/status/conditions").find(|it| it["type"] == "Ready").unwrap_or(&Value::Null)
+    condition(object, "Ready")
+}
+
+/// Returns an object's namespace and name.
+pub(super) fn full_name(object: &Value) -> String {
+    format!("{}/{}", text(object, "/metadata/namespace"), text(object, "/metadata/name"))
+}
+
+/// Parses a time of the API into seconds since 1970.
+pub(super) fn seconds(time: &str) -> Option<i64> {
+    time.parse().ok().map(jiff::Timestamp::as_second)
 }
 
 fn node_view(node: &Value) -> NodeView {
@@ -93,6 +112,17 @@ fn node_view(node: &Value) -> NodeView {
             .any(|role| node["metadata"]["labels"][role].is_string()),
         tainted: each(node, "/spec/taints")
             .any(|it| CONTROL_PLANE_ROLES.contains(&text(it, "/key"))),
+        pressures: each(node, "/status/conditions")
+            .filter(|it| it["status"] == "True" && PRESSURES.contains(&text(it, "/type")))
+            .map(|it| text(it, "/type").to_owned())
+            .collect(),
+        taints: each(node, "/spec/taints")
+            .filter(|it| it["effect"] != "PreferNoSchedule")
+            .map(|it| text(it, "/key").to_owned())
+            .filter(|it| {
+                !CONTROL_PLANE_ROLES.contains(&&**it) && !it.starts_with("node.kubernetes.io/")
+            })
+            .collect(),
         addresses: each(node, "/status/addresses")
             .filter(|it| it["type"] == "InternalIP")
             .map(|it| text(it, "/address").to_owned())

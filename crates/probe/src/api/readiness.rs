@@ -7,7 +7,7 @@ use crate::collector::{Asked, Log, Run, all};
 use crate::edges::etcd_of;
 
 /// How long a healthy server may take for its checks, and for one read, in seconds.
-const AT_ONCE: &str = "0.25";
+pub(super) const AT_ONCE: &str = "0.25";
 
 impl Questions<'_> {
     /// Returns the checks, or else kubectl's error. If the server has answered at once, also returns its responses to

@@ -1,6 +1,6 @@
 //! Sends single requests to a host's own API server, with that host's kubectl and administrator's kubeconfig.
 
-use crate::past::MUTATORS;
+use crate::past::{CLUSTER_CONFIGURATION, KUBELET_CONFIGURATION, MUTATORS};
 use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
 use rrecover_base::quote;
@@ -75,8 +75,11 @@ impl ApiServer {
         self.connection.host()
     }
 
-    /// Runs kubectl, and returns its output as JSON, or else its error. `arguments` is shell text.
-    async fn call(&self, arguments: &str, body: Option<Value>) -> Result<Value, String> {
+    /// Runs kubectl, and returns its output as JSON. `arguments` is shell text.
+    ///
+    /// # Errors
+    /// kubectl's error.
+    pub async fn call(&self, arguments: &str, body: Option<Value>) -> Result<Value, String> {
         let script =
             format!("GOGC=400 NO_PROXY='*' {} --request-timeout 20s {arguments}", self.kubectl);
         let input = body.map_or(Input::Empty, |body| Input::Bytes(body.to_string().into()));
@@ -89,7 +92,8 @@ impl ApiServer {
         Ok(serde_json::from_slice(&output.stdout).unwrap_or_default())
     }
 
-    async fn get(&self, path: &str) -> Result<Value, String> {
+    /// Like [`Self::call`], for a read of an API path.
+    pub async fn get(&self, path: &str) -> Result<Value, String> {
         self.call(&format!("get --raw {}", quote(path)), None).await
     }
 
@@ -114,6 +118,16 @@ impl ApiServer {
         objects
             .versions
             .extend(known.map(|(kubelet, runtime)| (node.to_owned(), versions(kubelet, runtime))));
+    }
+
+    /// Adds kubeadm's configurations to `objects`, as far as the server has them.
+    pub async fn add_configurations(&self, objects: &mut Objects) {
+        let read = async |(name, key): (&str, &str)| {
+            let map = self.get(&format!("/api/v1/namespaces/kube-system/configmaps/{name}")).await;
+            Some(map.ok()?["data"][key].as_str()?.to_owned())
+        };
+        (objects.cluster_configuration, objects.kubelet_configuration) =
+            tokio::join!(read(CLUSTER_CONFIGURATION), read(KUBELET_CONFIGURATION));
     }
 
     /// Whether an object of this kind of mutating admission has a rule for pods, or the server does not say.

@@ -50,16 +50,27 @@ impl Request {
 /// The responses to requests that were sent in turn, until one of them got none.
 pub(super) struct Session<'a> {
     questions: &'a Questions<'a>,
-    /// Each path with the status code and the body of its response.
-    responses: Vec<(String, (u16, String))>,
+    /// Each request with the status code and the body of its response.
+    responses: Vec<(Request, (u16, String))>,
+    /// Matches the fields that are left out.
+    bulk: &'static str,
     /// curl's exit status; `None` if it cannot be used.
     pub(super) status: Option<i32>,
 }
 
 impl<'a> Session<'a> {
     pub(super) fn open(questions: &'a Questions<'a>, requests: Vec<Request>) -> Asked<Self> {
+        Self::without(BULK, questions, requests)
+    }
+
+    /// Like [`Self::open`], but leaves out the fields that match `bulk`.
+    pub(super) fn without(
+        bulk: &'static str,
+        questions: &'a Questions<'a>,
+        requests: Vec<Request>,
+    ) -> Asked<Self> {
         let (client, mut session) =
-            (questions.client, Self { questions, responses: Vec::new(), status: None });
+            (questions.client, Self { questions, responses: Vec::new(), bulk, status: None });
         let Some((curl, identity)) = client.curl.as_ref().filter(|_| !requests.is_empty()) else {
             return Ok(session);
         };
@@ -76,7 +87,7 @@ impl<'a> Session<'a> {
                 .with(object.iter().flat_map(|it| ["-d", it]))
                 .with([client.url(path)]);
         }
-        let output = questions.host.run(command.folded(BULK).untimed().parallel())?;
+        let output = questions.host.run(command.folded(bulk).untimed().parallel())?;
         let ends = output
             .lines
             .split_inclusive(|it| it.starts_with(END))
@@ -84,7 +95,7 @@ impl<'a> Session<'a> {
         let responses = ends.filter_map(|(end, body)| {
             Some((end.strip_prefix(END)?.parse().ok()?, body.join("\n")))
         });
-        session.responses = requests.into_iter().map(|it| it.path).zip(responses).collect();
+        session.responses = requests.into_iter().zip(responses).collect();
         // The last response may be a part of one.
         session.responses.pop_if(|_| !output.has_succeeded);
         Ok(Self { status: output.status, ..session })
@@ -92,12 +103,21 @@ impl<'a> Session<'a> {
 
     /// Returns the status code and the body of curl's response.
     pub(super) fn response(&self, request: &Request) -> Option<&(u16, String)> {
-        self.responses.iter().find(|it| it.0 == request.path).map(|it| &it.1)
+        let is_same = |it: &Request| it.path == request.path && it.object == request.object;
+        self.responses.iter().find(|it| is_same(&it.0)).map(|it| &it.1)
     }
 
     /// Returns the body of curl's response, if the request has succeeded.
     pub(super) fn body(&self, request: &Request) -> Option<String> {
         self.response(request).filter(|it| (200..300).contains(&it.0)).map(|it| it.1.clone())
+    }
+
+    /// Returns that body. Repeats the request with kubectl only if curl could not send it.
+    pub(super) fn fetch(&self, request: &Request) -> Asked<Option<String>> {
+        if self.response(request).is_some() || self.status == Some(CURL_TIMEOUT) {
+            return Ok(self.body(request));
+        }
+        self.send(request).map(Result::ok)
     }
 
     /// Returns that body, or else kubectl's output or error.
@@ -110,7 +130,7 @@ impl<'a> Session<'a> {
             Some(object) => client
                 .kubectl(patience, &["create", "--raw", &request.path, "-f", "-"])
                 .with_input(object),
-            None => client.kubectl(patience, &["get", "--raw", &request.path]).folded(BULK),
+            None => client.kubectl(patience, &["get", "--raw", &request.path]).folded(self.bulk),
         };
         let output = host.run(command)?;
         Ok(if output.has_succeeded {

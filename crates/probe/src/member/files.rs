@@ -132,7 +132,8 @@ impl EtcdFiles<'_> {
             marks::read(host, &etcd.instance, directory),
             host.passes("-s", &self.database_path()),
         );
-        let is_starting_server = self.is_starting_server(state);
+        let (is_starting_server, left_behind) =
+            (self.is_starting_server(state), crate::left_behind::read(host, directory));
         // A database that exists may be unusable too, so copies are listed unless etcd has started.
         let copies = if state?.pid.is_none() || state?.unit == Unit::Activating || !has_database? {
             let server = ServerLayout::read(
@@ -149,7 +150,8 @@ impl EtcdFiles<'_> {
         } else {
             Vec::new()
         };
-        Ok(RunMarks { is_starting_server: is_starting_server?, copies, ..marks? })
+        let (is_starting_server, left_behind) = (is_starting_server?, left_behind?);
+        Ok(RunMarks { is_starting_server, copies, left_behind, ..marks? })
     }
 
     fn is_starting_server(&self, state: Asked<State>) -> Asked<bool> {

@@ -3,6 +3,7 @@
 use crate::collector::{Answers, Asked, Log, Run};
 use crate::node::exits;
 use crate::node::processes::Clock;
+use regex::regex;
 use rrecover_state::distribution::Deployment;
 use rrecover_state::layout::Installation;
 use rrecover_state::status::LogSign;
@@ -33,6 +34,7 @@ const SIGNS: &[(&str, LogSign)] = &[
     ("failed to read wal, cannot be repaired", LogSign::DiskBroken),
     ("freepages: failed to get all reachable pages", LogSign::DiskBroken),
     ("invalid database", LogSign::DiskBroken),
+    ("file size too small", LogSign::DiskBroken),
     ("snapshot file doesn't exist", LogSign::DiskBroken),
     ("failed to find database snapshot file", LogSign::DiskBroken),
     ("wal: max entry size limit exceeded", LogSign::DiskBroken),
@@ -96,8 +98,9 @@ pub(crate) fn last_lines<'a>(host: &'a Answers, etcd: &Installation) -> Asked<Ve
     Ok(host.run(command)?.lines.iter().map(String::as_str).collect())
 }
 
-/// Describes a slow disk from the last 5,000 lines of the last six hours. A few slow syncs happen on any disk.
-pub(crate) fn slow_disk(host: &Answers, etcd: &Installation) -> Asked<Option<String>> {
+/// Describes a slow disk from the last 5,000 lines: of the last six hours, and of the last five minutes. A few slow syncs
+/// happen on any disk.
+pub(crate) fn slow_disk(host: &Answers, etcd: &Installation) -> Asked<[Option<String>; 2]> {
     const MANY: usize = 5;
     const ELECTION: &str = "elected leader";
     let clock = Clock::read(host);
@@ -111,14 +114,22 @@ pub(crate) fn slow_disk(host: &Answers, etcd: &Installation) -> Asked<Option<Str
     let lines = host
         .run(command.log(Log::matching("slow fdatasync|sync duration of|elected leader")))?
         .lines;
-    let since = clock?.now - 6 * 3600;
-    let time = |line: &str| line.split(' ').next()?.parse::<jiff::Timestamp>().ok();
-    let recent = lines
-        .iter()
-        .filter(|it| !etcd.logs_as_pod() || time(it).is_some_and(|it| it.as_second() >= since));
+    let now = clock?.now;
+    // The runtime starts a line with its time, and etcd's JSON has it as `ts`.
+    let age = |line: &str| {
+        let time =
+            regex!(r#"^[0-9][^ ]*|"ts":"([^"]*)"#).captures(line)?.iter().flatten().last()?;
+        Some(now - time.as_str().parse::<jiff::Timestamp>().ok()?.as_second())
+    };
+    let recent = lines.iter().filter(|it| age(it).map_or(!etcd.logs_as_pod(), |it| it <= 6 * 3600));
     let (elections, syncs): (Vec<_>, Vec<_>) = recent.partition(|it| it.contains(ELECTION));
-    let (elections, syncs) = (elections.len(), syncs.len());
-    let elections =
-        if elections > 1 { format!(", and {elections} leader elections,") } else { String::new() };
-    Ok((syncs >= MANY).then(|| format!("the disk is slow: etcd logged {syncs} syncs of over a second{elections} in the last six hours")))
+    let elections = match elections.len() {
+        ..2 => String::new(),
+        count => format!(", and {count} leader elections,"),
+    };
+    let latest = syncs.iter().filter(|it| age(it).is_some_and(|it| it <= 300)).count();
+    let periods = [(syncs.len(), &*elections, "six hours"), (latest, "", "five minutes")];
+    Ok(periods.map(|(syncs, elections, period)| {
+        (syncs >= MANY).then(|| format!("the disk is slow: etcd logged {syncs} syncs of over a second{elections} in the last {period}"))
+    }))
 }

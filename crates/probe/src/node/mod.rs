@@ -4,6 +4,7 @@ pub(crate) mod binaries;
 pub(crate) mod endpoint;
 pub(crate) mod exits;
 pub(crate) mod inputs;
+mod key_pairs;
 mod kubelet;
 mod own_state;
 pub(crate) mod processes;

@@ -108,7 +108,7 @@ fn blamed_in_one_start(log: &[String]) -> Option<(Database, &str)> {
             (database, error) = (Database::Metadata, Some(line));
         }
         let is_unopened = regex!("failed to open database file: (invalid database|checksum error|file size too small|version mismatch)").is_match(line);
-        let is_missed = !is_unopened && regex!("parent snapshot [^ ]* does not exist|missing parent .* bucket|snapshots/[0-9]*: file exists").is_match(line);
+        let is_missed = !is_unopened && regex!("parent snapshot [^ ]* does not exist|missing parent .* bucket|snapshots/[0-9]*: file exists|snapshots/[0-9]+[^ ]*: no such file").is_match(line);
         missed += usize::from(is_missed);
         if is_unopened || (is_missed && missed > 2) {
             (database, error) = (Database::Snapshotter, Some(line));
@@ -157,6 +157,7 @@ mod tests {
         for (log, database) in [
             (format!("{start}{booted}{}", lost.repeat(3)), snapshotter),
             (format!("{start}{booted}{lost}"), None),
+            ("stat /a/snapshots/1/fs: no such file or directory\n".repeat(3), snapshotter),
             (format!("{start}{booted}{}{works}", lost.repeat(3)), None),
             (torn.clone(), metadata),
             (format!("{torn}{start}"), metadata),

@@ -140,7 +140,8 @@ impl<'a> Components<'a> {
         Ok(Self(all(watched.map(component))?.into_iter().flatten().collect()))
     }
 
-    fn has_run(&self, pod: &str, seconds: i64) -> bool {
+    /// Whether the process of a static pod has run for so many seconds.
+    pub(super) fn has_run(&self, pod: &str, seconds: i64) -> bool {
         self.0.iter().any(|it| it.name == pod.trim_end_matches("-manager") && it.age >= seconds)
     }
 

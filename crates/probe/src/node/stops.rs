@@ -1,5 +1,6 @@
-//! Finds the control plane's containers that the kubelet keeps stopping. By default, it logs no failed probe.
+//! Finds the control plane's containers that the kubelet keeps stopping, or is about to. By default, it logs no failed probe.
 
+use super::processes::Components;
 use super::{binaries, shortened};
 use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::manifest::CONTROL_PLANE;
@@ -32,6 +33,31 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout) -> Asked<IndexMap<String
         stops[pod].failure.get_or_insert(failure);
     }
     Ok(stops)
+}
+
+/// Returns how the probes of young containers are refused, by pod. An older one has passed them, or it would have been
+/// stopped. Any other failure may end with the container's start.
+pub(super) fn refused(host: &Answers, layout: &KubeLayout) -> Asked<IndexMap<String, String>> {
+    let (components, curl) = (Components::read(host, ""), binaries::find(host, layout, "curl"));
+    let (components, mut probes) = (components?, layout.pod_probes());
+    probes.retain(|(pod, _)| {
+        CONTROL_PLANE.contains(pod) && components.runs(pod) && !components.is_steady(pod)
+    });
+    probes.dedup();
+    let Some(curl) = curl?.filter(|_| !probes.is_empty()) else { return Ok(IndexMap::new()) };
+    let urls = probes.iter().flat_map(|(_, url)| ["-o", "/dev/null", "--url", url]);
+    let request = Run::of(&curl).with(r"-q -gks -m 0.5 -w %{http_code}\n".split(' ')).with(urls);
+    let codes = host.run(request.untimed().parallel())?.lines;
+    let refused = probes.iter().zip(codes).filter(|((pod, _), code)| match code.as_str() {
+        "400" | "401" | "404" => true,
+        // An API server refuses anonymous requests until it has read the roles.
+        "403" => components.has_run(pod, 20),
+        _ => false,
+    });
+    let describe = |((pod, url), code): (&(&str, String), _)| {
+        ((*pod).to_owned(), redact_quote(&format!("{url} returns {code}")))
+    };
+    Ok(refused.map(describe).collect())
 }
 
 /// The containers with one name.

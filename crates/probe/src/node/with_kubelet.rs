@@ -2,7 +2,7 @@
 
 use super::inputs::{Inputs, paths_in};
 use super::processes::Components;
-use super::{kubelet, own_state, quoted, runtime, service, static_pods, stops, system};
+use super::{key_pairs, kubelet, own_state, quoted, runtime, service, static_pods, stops, system};
 use crate::collector::{Answers, Asked, Log, Run, all};
 use crate::manifest::CONTROL_PLANE;
 use indexmap::IndexMap;
@@ -16,6 +16,8 @@ use rrecover_state::layout::KubeLayout;
 pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<NodeFacts> {
     let (errors, pods, stops) =
         (kubelet::errors(host), static_pods::read(host, layout), stops(host, layout, prefix));
+    let refused_probes = stops::refused(host, layout);
+    let unfit = pods.as_ref().map_err(|it| *it).and_then(|it| key_pairs::unfit(host, layout, it));
     let errors = errors.as_deref().map_err(|it| *it);
     let (saved, state_files) =
         (static_pods::saved_manifests(host, layout), state_files(host, layout));
@@ -55,12 +57,16 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<N
             saved_manifests: saved?,
             resolved: resolved?,
             stops: stops?,
+            refused_probes: refused_probes?,
             etcd_stopped: etcd_stopped?,
             ..pods?
         },
         inputs: InputFacts { state_files: state_files?, ..inputs? },
         ..NodeFacts::default()
     };
+    for (path, damage) in unfit? {
+        facts.inputs.damaged.entry(path).or_insert(damage);
+    }
     facts.kubeadm.upgrading = !upgrades?.is_empty();
     Ok(facts)
 }

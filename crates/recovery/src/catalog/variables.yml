@@ -95,7 +95,7 @@
     - name: etcd_snapshot
       value: FILE
       required: true
-      about: An etcd snapshot, or a `.zip` file with one, on this machine or at `HOST:/PATH`.
+      about: An etcd snapshot, or a `.zip` file with one, on this machine or at `HOST:/PATH`, where it may also be the data directory of a member that does not run.
 
 - title: Data to recover from
   playbooks: [bootstrap-from-backup, recover-control-plane, recover-single-node]

@@ -78,6 +78,10 @@ pub(super) trait Environment {
     async fn try_api_servers(&self, _status: &ClusterStatus) -> Vec<String> {
         Vec::new()
     }
+    /// Creates a Deployment and deletes it again. Describes the failure if its pod has not run.
+    async fn canary(&self, _wanted: &WantedCluster, _status: &ClusterStatus) -> Option<String> {
+        None
+    }
     /// Lists the nodes' Leases until `holds` is true for them, or the time to settle has passed; `None` if they cannot be read.
     async fn node_leases(
         &self,

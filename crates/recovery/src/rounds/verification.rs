@@ -90,13 +90,22 @@ impl<E: Environment> Rounds<'_, E> {
     pub(super) async fn verify(&mut self, decision: &Decision) -> u8 {
         let mut verification = self.verification(decision);
         if verification.holds {
-            verification.findings = self.environment.try_api_servers(&self.status).await;
-            verification.findings.extend(self.other_datastores().await);
-            let earlier = self.leases_at_change.take();
+            verification.findings = self.other_datastores().await;
+            let (earlier, environment) = (self.leases_at_change.take(), &*self.environment);
             let list = async |holds: &dyn Fn(&NodeLeases) -> bool| {
-                self.environment.node_leases(&self.status, holds).await
+                environment.node_leases(&self.status, holds).await
             };
-            verification.findings.extend(silent_nodes(&self.judge, earlier, list).await);
+            // The controllers are stopped until the report of a salvage is confirmed.
+            let is_due = environment.has_acted() && self.status.unconfirmed_salvage().is_none();
+            let canary = async {
+                if is_due { environment.canary(&self.wanted, &self.status).await } else { None }
+            };
+            let (failures, silent, canary) = tokio::join!(
+                environment.try_api_servers(&self.status),
+                silent_nodes(&self.judge, earlier, list),
+                canary
+            );
+            verification.findings.extend(failures.into_iter().chain(silent).chain(canary));
             let mut wanted = self.wanted.clone();
             wanted.consent.fenced.extend(self.confirmed_off.iter().cloned());
             // No wait would add a host that the run has left out.

@@ -51,6 +51,12 @@ impl Files {
         }
     }
 
+    /// `directory` has `snap` and `wal`.
+    pub(super) fn of_member(host: &str, directory: &str) -> Self {
+        let paths = [format!("{directory}/snap/db"), format!("{directory}/wal")];
+        Self { host: host.to_owned(), paths, is_sqlite: false, bytes: 0 }
+    }
+
     /// In data that was moved aside, `member/wal` is a link to a log that has a directory of its own.
     pub(super) fn of_etcd(host: &str, etcd: &EtcdHost, directory: &str) -> Self {
         let own = etcd

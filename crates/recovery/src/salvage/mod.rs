@@ -8,8 +8,7 @@ mod check;
 mod copy;
 mod stopped;
 
-pub use self::stopped::logged_members;
-pub(crate) use self::stopped::write_snapshot;
+pub use self::stopped::{logged_members, write_snapshot};
 
 use super::session::Session;
 use copy::Files;
@@ -164,9 +163,8 @@ pub(crate) fn candidates(status: &ClusterStatus) -> Vec<(String, Files)> {
         .collect()
 }
 
-/// Whether there is a sign that a member's files are damaged. A panic is one, because bbolt has many messages.
+/// Whether a member's files may be damaged. Any exit counts, because etcd and bbolt have many messages.
 fn is_suspect(etcd: &EtcdHost) -> bool {
-    let panics = |error: &String| error.starts_with("panic: ") || blames_data(error);
     // k3s hangs instead of exiting when its etcd panics, and logs no error.
     let hangs = matches!(etcd.deployment, Some(Deployment::Embedded | Deployment::Server))
         && etcd.unit == Unit::Activating
@@ -177,7 +175,7 @@ fn is_suspect(etcd: &EtcdHost) -> bool {
             || etcd.stored.database_damaged
             || etcd.marks.salvage_marks.is_pending
             || etcd.log.signs.contains(&LogSign::DiskBroken)
-            || etcd.log.crash.iter().any(panics)
+            || (etcd.log.crash.is_some() && etcd.has_data())
             || matches!(etcd.data.content, DataContent::Damaged { .. }))
 }
 

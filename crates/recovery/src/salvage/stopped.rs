@@ -25,18 +25,18 @@ pub async fn logged_members(
     members.ok_or_else(|| format!("the write-ahead log in {} has a gap", etcd.data.path))
 }
 
-/// Writes a snapshot with every write of the data directory `path` into the empty `file`.
+/// Writes a snapshot with every write of the member directory `path` into the empty `file`.
 ///
 /// # Errors
 /// The reason why the files cannot be copied, or may lack writes.
-pub(crate) async fn write_snapshot(
+pub async fn write_snapshot(
     connection: Arc<dyn Connection>,
     run_as: Option<RunAs>,
     console: &dyn Console,
     path: &str,
     file: File,
 ) -> Result<(), String> {
-    let files = Files::of_etcd(connection.host(), &EtcdHost::default(), path);
+    let files = Files::of_member(connection.host(), path);
     let write = move |member: etcd::Member, _: &Path| member.write(&file, Options::default());
     read(connection, run_as, console, &files, write).await?.doubt.map_or(Ok(()), Err)
 }

@@ -294,7 +294,7 @@ impl Search<'_> {
                 connection,
                 pool.run_as(&item.host),
                 &*self.with.session.console,
-                &item.path,
+                &format!("{}/member", item.path),
                 file,
             )
             .await?;

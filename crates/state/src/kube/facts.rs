@@ -6,6 +6,7 @@ use super::adapt::file_name;
 use super::manifest::PodManifest;
 use super::service::{Exit, Service};
 use crate::kube::endpoint::EndpointFacts;
+use crate::kube::firewall::Firewall;
 use crate::kube::last_ran::{Container, Evidence, File};
 use crate::kube::own_state::{RuntimeDatabase, StateFile, Stops};
 use indexmap::IndexMap;
@@ -84,6 +85,8 @@ pub struct SystemFacts {
     pub machine: String,
     /// The listening TCP ports. Listed only while a unit or static pod fails, or has just started.
     pub listeners: Vec<Listener>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub firewall: Option<Firewall>,
     /// The versions of the kubelet, containerd and a server, by file name.
     pub versions: IndexMap<String, String>,
 }
@@ -120,6 +123,9 @@ pub struct PodFacts {
     pub static_pod_path: Option<String>,
     /// Every file that the kubelet reads in `static_pod_path`.
     pub manifests: Vec<PodManifest>,
+    /// The files in the usual directory, if `static_pod_path` is another.
+    #[serde(skip)]
+    pub unread_manifests: Vec<PodManifest>,
     /// The manifests that kubeadm saved before its last upgrade.
     pub saved_manifests: Vec<PodManifest>,
     /// The copies, in other directories, of the manifests that are missing in `static_pod_path`.
@@ -143,6 +149,15 @@ pub struct PodFacts {
     /// The recent stops of the control plane's containers, by pod.
     #[serde(skip_serializing_if = "IndexMap::is_empty")]
     pub stops: IndexMap<String, Stops>,
+    /// How the liveness or startup probe of a running container is refused, by pod. Tried in its first ten minutes.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub refused_probes: IndexMap<String, String>,
+    /// The kubelet's `maxPods`, if it is set.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_pods: Option<usize>,
+    /// The kubelet's hard eviction thresholds that are set, by signal.
+    #[serde(skip_serializing_if = "IndexMap::is_empty")]
+    pub eviction: IndexMap<String, String>,
     /// The static pods, other than the control plane's, that have started before a kubeconfig that they mount was written.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub stale_pods: Vec<String>,

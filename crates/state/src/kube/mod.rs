@@ -2,6 +2,7 @@
 //!
 //! `rrecover_probe` fills in the status, and `kube_view` evaluates it.
 
+pub mod activity;
 pub mod adapt;
 pub mod by_hand;
 pub mod ca_key;
@@ -10,6 +11,7 @@ pub mod edge;
 pub mod encryption;
 pub mod endpoint;
 pub mod facts;
+pub mod firewall;
 pub mod interface;
 pub mod keepalived;
 pub mod kubeconfig;
@@ -18,6 +20,7 @@ pub mod layout;
 pub mod manifest;
 pub mod own_state;
 pub mod paths;
+pub mod permissions;
 pub mod saved;
 pub mod server;
 pub mod service;

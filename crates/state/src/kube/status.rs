@@ -1,5 +1,6 @@
 //! Defines the raw Kubernetes probe results of one host. `kube_view` draws the conclusions.
 
+use super::activity::Activity;
 use super::facts::NodeFacts;
 use super::layout::KubeLayout;
 use super::manifest::PodManifest;
@@ -199,6 +200,9 @@ pub struct ApiView {
     /// The state of the components that workloads need, such as DNS; `None` if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub components: Option<Components>,
+    /// The evidence that the cluster does its work.
+    #[serde(default)]
+    pub activity: Activity,
 }
 
 /// The state of the pod network, kube-proxy, DNS, aggregated APIs, the scheduler and the controller manager.
@@ -245,6 +249,12 @@ pub struct NodeView {
     /// Whether the node has the taint that keeps workloads off control planes.
     #[serde(skip)]
     pub tainted: bool,
+    /// The conditions that keep new pods off the node, such as `DiskPressure`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pressures: Vec<String>,
+    /// The keys of the other taints that do so, apart from those that Kubernetes sets for a condition or a cordon.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub taints: Vec<String>,
     /// The node's kubelet version.
     #[serde(default)]
     pub kubelet_version: String,

@@ -3,6 +3,7 @@
 use super::etcd::EtcdHost;
 use super::history::{DataCopy, RunMark, RunState, StoredMoment};
 use super::member::MemberView;
+use crate::kube::activity::Canary;
 use crate::kube::certificates::FAR_OFF;
 use crate::kube::status::KubeHost;
 use crate::layout::{Layout, Origin};
@@ -37,6 +38,9 @@ pub struct ClusterStatus {
     /// The peer URLs of the members outside the inventory that accept connections. They are tried only before a restore.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unlisted_members: Vec<String>,
+    /// The result of the canary, if `diagnose` was asked for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub canary: Option<Canary>,
 }
 
 impl ClusterStatus {

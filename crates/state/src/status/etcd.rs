@@ -84,6 +84,9 @@ pub struct LogFacts {
     /// The evidence in etcd's log that its disk is slow.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slow_disk: Option<String>,
+    /// The same for the last five minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slow_disk_now: Option<String>,
     /// The problems found in etcd's log.
     #[serde(rename = "log_signs")]
     pub signs: Vec<LogSign>,
@@ -129,7 +132,7 @@ pub struct PeerFacts {
     pub list: Option<PeerList>,
 }
 
-/// What earlier runs have left on the host.
+/// What earlier runs and operators have left on the host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RunMarks {
@@ -160,6 +163,9 @@ pub struct RunMarks {
     /// Old data directories and snapshots that runs left on this host; listed only if the data directory has no data.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub copies: Vec<DataCopy>,
+    /// The data that somebody else has moved aside, newest first: member directories of etcd, or SQLite databases.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub left_behind: Vec<DataCopy>,
 }
 
 /// A host without any trace of etcd.

@@ -89,6 +89,9 @@ impl Module for HostRepair {
             RepairAction::IgnoreWebhook { object, webhook } => {
                 return ignore_webhook(task, object, webhook).await;
             }
+            RepairAction::Bind { names, kubeconfig } => {
+                return node::bind(task, names, kubeconfig).await;
+            }
             RepairAction::Role { node, taint } => return node::role(task, node, *taint).await,
             RepairAction::Reset { node, data_dir } => {
                 return node::reset(task, node, data_dir).await;
@@ -119,6 +122,9 @@ fn script(fix: &RepairAction) -> Result<String, ModuleError> {
             format!("{RUNTIME}clear_runtime {} {} {}", quote(unit), quote(&state), quote(&root))
         }
         RepairAction::Revert { .. } => "revert".to_owned(),
+        RepairAction::SetServer { path, url } => {
+            format!("keep {0}; set_server {0} {1}", quote(&absolute("fix", path)?), quote(url))
+        }
         RepairAction::SwapOff => "swap_off".to_owned(),
         RepairAction::MoveAside { path } => {
             format!("keep {0}; rm -f -- {0}", quote(&absolute("fix", path)?))
@@ -167,7 +173,12 @@ fn command(fix: &RepairAction) -> String {
         }
         RepairAction::UseManifest { path, from, .. } => format!("mv {from} {path}"),
         RepairAction::Write { path, .. } => format!("write {path}"),
-        RepairAction::SetFlags { path, .. } => format!("edit {path}"),
+        RepairAction::SetFlags { path, .. } | RepairAction::SetServer { path, .. } => {
+            format!("edit {path}")
+        }
+        RepairAction::Bind { names, .. } => {
+            format!("kubectl create clusterrolebinding {}", names.join(", "))
+        }
         RepairAction::RemoveFlag { flag, .. } => format!("remove --{flag}"),
         RepairAction::Restore { source: Source::Host { host, path, .. }, .. }
         | RepairAction::Share { from: host, path, .. } => {

@@ -3,10 +3,11 @@
 use super::Task;
 use super::restore::install;
 use crate::ModuleError;
-use crate::kubeadm::stored::{Stored, for_init};
+use crate::kubeadm::stored::Stored;
 use crate::peer_copy::{Seen, read};
 use rrecover_base::yaml;
 use rrecover_clients::kube_layout::kube_layout;
+use rrecover_probe::for_init;
 use rrecover_ssh::Input;
 use rrecover_state::kube::adapt::other_half;
 use rrecover_state::layout::parent;

@@ -3,11 +3,11 @@
 //! The patches must apply before the pods first start: an API server without its peers' encryption configuration never
 //! becomes ready, and `kubeadm join` waits for that.
 
-use super::stored::{Stored, for_init};
+use super::stored::Stored;
 use crate::{Args, Context, ModuleError};
 use indexmap::IndexMap;
-use rrecover_clients::kube_layout::{kube_layout, script_of};
-use rrecover_ssh::Input;
+use rrecover_clients::kube_layout::kube_layout;
+use rrecover_probe::{for_init, generated_manifests};
 use rrecover_state::kube::adapt::adapted;
 use rrecover_state::kube::last_ran::PodSpec;
 use rrecover_state::url::host_of;
@@ -43,16 +43,13 @@ pub(super) async fn patches(
         .await?;
     let host = kube_layout(peer, args).await?;
     let name = host.node_name.to_lowercase();
-    let input = Input::Bytes(for_init(&host, &cluster, (&name, api_server)).into());
-    let script = script_of(&host).then(include_str!("baseline.sh"));
-    let output = script
-        .run_with(
-            peer,
-            "comparing the manifests with kubeadm's",
-            "kubeadm init phase --dry-run",
-            input,
-        )
-        .await?;
+    let configuration = for_init(&host, &cluster, (&name, api_server));
+    let generated =
+        generated_manifests(&*peer.connection, peer.run_as.clone(), &host, configuration).await;
+    let generated = generated.map_err(|why| {
+        let peer = peer.connection.host();
+        ModuleError::Failed(format!("`kubeadm init phase --dry-run` failed on `{peer}`: {why}"))
+    })?;
     let own = address.split(',').next().unwrap_or_default();
     let replace = [(name.as_str(), node), (host_of(api_server), own)];
     let replace = replace
@@ -61,14 +58,11 @@ pub(super) async fn patches(
         .map(|(a, b)| ((*a).to_owned(), (*b).to_owned()))
         .collect();
     let read = |text: &str| Some(json!(PodSpec::parse(&adapted(text, &replace))?.normalized()));
-    let text = output.stdout_text();
-    let patch = |part: &str| {
-        let (pod, generated) = part.split_once('\n')?;
-
-        let operations = operations(pod, &read(generated)?, &read(&host.pod(pod)?.text)?);
-        (!operations.is_empty()).then(|| (pod.to_owned(), Value::Array(operations)))
+    let patch = |(pod, generated): (String, String)| {
+        let operations = operations(&pod, &read(&generated)?, &read(&host.pod(&pod)?.text)?);
+        (!operations.is_empty()).then_some((pod, Value::Array(operations)))
     };
-    Ok(text.split("\n---- generated ").filter_map(patch).collect())
+    Ok(generated.into_iter().filter_map(patch).collect())
 }
 
 fn items<'a>(pod: &'a Value, path: &str) -> &'a [Value] {

@@ -5,7 +5,7 @@
 
 use super::Join;
 use super::shared::Shared;
-use super::stored::{Stored, for_init};
+use super::stored::Stored;
 use crate::etcd_certificates::Exchange;
 use crate::host_script::{given, remote_directory};
 use crate::kube_csr::Request;
@@ -15,6 +15,7 @@ use indexmap::IndexMap;
 use rrecover_base::quote;
 use rrecover_clients::kube_layout::{kube_layout, script_of};
 use rrecover_clients::signer::Signer;
+use rrecover_probe::for_init;
 use rrecover_ssh::Input;
 use rrecover_state::kube::ca_key::CaKey;
 use rrecover_state::url::bracketed;

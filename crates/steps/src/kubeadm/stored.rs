@@ -1,12 +1,9 @@
-//! Reads kubeadm's configuration from the cluster, and completes it for `kubeadm init phase` on one host.
+//! Reads kubeadm's configuration from the cluster.
 
 use crate::{Args, Context, ModuleError};
 use rrecover_clients::kubectl::Kubectl;
 use rrecover_formats::kube_object::{ConfigMap, decode};
 use rrecover_probe::read_copy;
-use rrecover_state::layout::KubeLayout;
-use rrecover_state::url::host_of;
-use serde_json::json;
 
 /// The cluster's objects, as one host can read them.
 pub(crate) struct Stored<'a> {
@@ -42,26 +39,4 @@ impl Stored<'_> {
             ModuleError::Failed(format!("{what}: it does not exist, or is encrypted"))
         })
     }
-}
-
-/// Adds the `InitConfiguration` of a control plane to the `ClusterConfiguration` in `cluster`. `api_server` is the
-/// host's own, as `host:port`.
-pub(crate) fn for_init(
-    host: &KubeLayout,
-    cluster: &str,
-    (node, api_server): (&str, &str),
-) -> String {
-    let version =
-        cluster.lines().find_map(|line| line.strip_prefix("apiVersion: ")).unwrap_or_default();
-    let port = api_server.rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
-    let mut init = json!({
-        "apiVersion": version,
-        "kind": "InitConfiguration",
-        "localAPIEndpoint": {"advertiseAddress": host_of(api_server), "bindPort": port},
-        "nodeRegistration": {"name": node, "criSocket": &host.cri_endpoint},
-    });
-    if !host.patches.is_empty() && !version.ends_with("v1beta2") {
-        init["patches"] = json!({"directory": host.patch_dir.value});
-    }
-    format!("{cluster}\n---\n{init}\n")
 }

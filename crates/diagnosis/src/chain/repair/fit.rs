@@ -1,5 +1,7 @@
 //! Plans the repairs of a node whose parts all run, but do not fit its cluster.
 
+use super::super::api::is_forbidden;
+use super::super::authorization::Denials;
 use super::super::finding::Pod;
 use super::super::shared_keys::{ENCRYPTION, odd};
 use crate::chain::subject::{Host, Node};
@@ -44,6 +46,25 @@ pub(super) fn restart(node: &Node<'_>, pod: Option<Pod>) -> HostRepair {
             RepairAction::Restart { name },
         )
     }
+}
+
+/// Creates the role bindings of kubeadm's that are missing. A restart of the API server restores Kubernetes' own.
+pub(super) fn bindings(node: &Node<'_>, denials: &Denials<'_>) -> Option<HostRepair> {
+    let (names, layout) = (denials.missing_of_kubeadm(), &node.kube.layout);
+    let restart = (!denials.built_in.is_empty()).then(|| restart(node, Some(Pod::ApiServer)));
+    let restarts = "restart kube-apiserver, which restores Kubernetes' own roles and bindings";
+    if names.is_empty() {
+        return restart.map(|it| HostRepair { what: restarts.to_owned(), ..it });
+    }
+    let and = if restart.is_some() { format!(", and {restarts}") } else { String::new() };
+    let kubeconfig = if is_forbidden(node.kube) {
+        layout.super_admin_conf()
+    } else {
+        layout.kubeconfig.to_string()
+    };
+    let what = format!("create the missing ClusterRoleBindings as `kubeadm init` does{and}");
+    let repair = HostRepair::new(&node.host.name, what, RepairAction::Bind { names, kubeconfig });
+    layout.has_administrator().then(|| HostRepair { pod: restart.and_then(|it| it.pod), ..repair })
 }
 
 /// Gives a control plane its role. It is tainted like its peers; without any, if the inventory has pods run elsewhere.

@@ -1,6 +1,6 @@
 //! Chooses the smallest change that repairs a broken link.
 //!
-//! `units`, `runtime`, `pods`, `manifests` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
+//! `units`, `runtime`, `pods`, `manifests`, `reversal` and `ports` tell from a host's facts what has to change, and `files` lists where a lost
 //! file may come from. None of them decides whether a repair needs consent: `effect` and `contents` derive what it would
 //! do, and `guard::repair` compares that with what the host last ran.
 
@@ -13,6 +13,7 @@ mod manifests;
 mod pods;
 mod ports;
 mod restored;
+mod reversal;
 mod runtime;
 mod scope;
 #[cfg(test)]
@@ -24,13 +25,15 @@ pub use self::pods::lacks_programs;
 pub use self::restored::{FileObjection, objections_to_files};
 
 use super::api;
+use super::authorization::Denials;
 use super::finding::{Fault, Link, Pod};
 use super::subject::Host;
 use crate::kube_view::KubeView;
 use crate::remedy::Remedy;
 use candidates::{has_etcd_pod, must_not_start, vetted};
-use indexmap::IndexSet;
+use indexmap::{IndexMap, IndexSet};
 use rrecover_state::distribution::Distribution;
+use rrecover_state::kube::edge::OPERATOR;
 use rrecover_state::kube::facts::DryRun;
 use rrecover_state::repair::{HostRepair, REPAIR, RepairAction};
 use rrecover_state::words::{PLAY, shell_word};
@@ -53,12 +56,38 @@ pub(super) fn of_host(host: &Host<'_>, link: Link, fault: &mut Fault) {
         offer(host, fault, &units::server(host).unwrap_or_default());
     } else if is_ours(host) || link == Link::Identity {
         let repairs = listener.and_then(|listener| ports::free(host, link, listener));
-        offer(host, fault, &repairs.or_else(|| planned(host, link)).unwrap_or_default());
+        let repairs = repairs.or_else(|| planned(host, link, fault));
+        offer(host, fault, &repairs.unwrap_or_default());
     }
 }
 
-/// Adds the repair of a webhook that cannot be called. One that denies requests is somebody's policy.
-pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) {
+/// Like [`of_host`], for a link of the whole cluster. Only one host is repaired at a time.
+pub(super) fn of_cluster(
+    cluster: &KubeView<'_>,
+    hosts: &IndexMap<String, Host<'_>>,
+    link: Link,
+    fault: &mut Fault,
+) {
+    let node = |name: &str| hosts.get(name).filter(|it| is_ours(it))?.node();
+    let of_bindings = || {
+        let is_theirs =
+            matches!(link, Link::Authorization | Link::Joining) && fault.suspects.is_empty();
+        let denials = Denials::of(cluster).filter(|_| is_theirs)?;
+        fit::bindings(&node(denials.host)?, &denials)
+    };
+    let reversal = fault.suspects.iter().find_map(|it| {
+        let node = node(&it.host)?;
+        pods::without_back_off(&node, vec![reversal::of_any(&node, fault)?]).pop()
+    });
+    let repair = reversal.or_else(of_bindings).or_else(|| ignoring_webhook(cluster, link));
+    if let Some((host, repair)) = repair.and_then(|it| Some((hosts.get(&it.host)?, it))) {
+        offer(host, fault, &[repair]);
+        fault.remedy.what = fault.remedy.what.replacen("on WHO,", &format!("on {},", host.name), 1);
+    }
+}
+
+/// Returns the repair of a webhook that cannot be called. One that denies requests is somebody's policy.
+fn ignoring_webhook(cluster: &KubeView<'_>, link: Link) -> Option<HostRepair> {
     let failing = cluster.ready_apis().find_map(|host| {
         let facts = &cluster.status.hosts.get(host)?.kube()?.facts;
         let Some(DryRun::Failed(error)) = &facts.api.write else { return None };
@@ -68,44 +97,49 @@ pub(super) fn of_cluster(cluster: &KubeView<'_>, link: Link, fault: &mut Fault) 
                 .filter(|_| error.starts_with("failed calling webhook"))?,
         ))
     });
-    let Some((host, (webhook, object))) =
-        failing.filter(|_| link == Link::Admission && !cluster.has_servers())
-    else {
-        return;
-    };
-    let repair = HostRepair {
+    let (host, (webhook, object)) =
+        failing.filter(|_| link == Link::Admission && !cluster.has_servers())?;
+    Some(HostRepair {
         caveat: "its policy is not enforced while its server is down".to_owned(),
         ..HostRepair::new(
             host,
             format!("set `failurePolicy: Ignore` for the webhook {webhook}"),
             RepairAction::IgnoreWebhook { object: object.clone(), webhook: webhook.clone() },
         )
-    };
-    offer(&Host::new(cluster, host.to_owned()), fault, &[repair]);
+    })
 }
 
-fn planned(host: &Host<'_>, link: Link) -> Option<Vec<HostRepair>> {
+fn planned(host: &Host<'_>, link: Link, fault: &Fault) -> Option<Vec<HostRepair>> {
     if link == Link::EtcdUnit {
         return units::etcd(host);
     }
     let node = host.node()?;
     match link {
         Link::Runtime => units::runtime(&node),
-        Link::Kubelet => units::kubelet(&node),
-        Link::Manifest(pod) => pods::manifest(&node, pod),
-        Link::EtcdPod => pods::container(&node, Pod::Etcd),
-        Link::ApiServer => pods::container(&node, Pod::ApiServer),
-        Link::Controller(pod) | Link::Edge(pod) => pods::container(&node, pod),
+        Link::Kubelet => units::kubelet(&node, fault),
+        Link::Manifest(pod) => pods::manifest(&node, pod, fault),
+        Link::EtcdPod => pods::container(&node, Pod::Etcd, fault),
+        Link::ApiServer => pods::container(&node, Pod::ApiServer, fault),
+        Link::Controller(pod) => pods::container(&node, pod, fault),
+        Link::Edge(pod) => (reversal::of_kubeconfig(&node, pod.name()).map(|it| vec![it]))
+            .or_else(|| pods::container(&node, pod, fault)),
+        Link::Endpoint => Some(vec![reversal::of_kubeconfig(&node, "kubelet")?]),
         Link::Identity => Some(vec![fit::reset(&node)?]),
         Link::Shared => fit::shared(&node),
         Link::Stale(pod) => Some(vec![fit::restart(&node, pod)]),
         Link::Role => Some(vec![fit::role(&node)?]),
         Link::AdminKubeconfig => {
-            let (path, _) =
-                node.kube.facts.inputs.damaged.get_key_value(&node.kube.layout.admin_conf())?;
-            Some(vec![files::restore(host, path)?])
+            let path = node.kube.layout.admin_conf();
+            let repair = if node.kube.facts.inputs.damaged.contains_key(&path) {
+                files::restore(host, &path)
+            } else if api::is_forbidden(node.kube) {
+                fit::bindings(&node, &Denials::of(host.cluster).filter(|it| it.host == host.name)?)
+            } else {
+                reversal::of_kubeconfig(&node, OPERATOR)
+            };
+            Some(vec![repair?])
         }
-        _ => None,
+        _ => Some(pods::without_back_off(&node, vec![reversal::of_any(&node, fault)?])),
     }
 }
 

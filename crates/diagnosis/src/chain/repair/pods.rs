@@ -1,37 +1,32 @@
 //! Plans the repairs of the control plane's static pods: their manifests, the files that these name, and their images.
 
-use super::super::changes;
-use super::super::finding::Pod;
+use super::super::finding::{Fault, Pod};
 use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected_flag};
-use super::super::pods::error;
+use super::super::pods::{error, is_misdirected};
 use super::candidates::{ending_back_off, was_tried};
-use super::{files, manifests, runtime};
+use super::{files, manifests, reversal, runtime};
 use crate::chain::pod_state::{not_started, runs};
 use crate::chain::subject::Node;
-use crate::repair_guard::blames;
 use crate::verdict::MemberVerdict;
 use indexmap::IndexSet;
 use rrecover_state::kube::facts::NodeFacts;
-use rrecover_state::kube::last_ran::secrets::REDACTED;
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::repair::{HostRepair, RepairAction, Source};
 use rrecover_state::status::{ClusterStatus, HostStatus, Unit};
 
-/// The flags that choose etcd's data. Only a restore changes them, under the guard.
-const OF_DATA: [&str; 2] = ["data-dir", "wal-dir"];
-/// The most flags that are reverted if the error names none of them.
-const MOST_UNNAMED: usize = 3;
 /// Lower-case parts of the errors with which a new version rejects its host or configuration.
 const OF_VERSION: [&str; 3] = ["feature gate", "emulation version", "exec format error"];
 pub(super) const RESOLVED: &str = "systemd-resolved";
 
-pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
+pub(super) fn manifest(node: &Node<'_>, pod: Pod, fault: &Fault) -> Option<Vec<HostRepair>> {
     let (host, facts) = (node.host, &node.kube.facts);
     let usual = node.manifest_path(pod)?;
     let repairs = match facts.manifests_of(pod.name()).collect::<Vec<_>>()[..] {
         // A manifest that exists in another place was moved there by a run, or the kubelet looks in the wrong one.
-        [] if !facts.pods.manifests.iter().any(|it| it.path == usual) && exists(node, pod) => {
-            return None;
+        [] if !facts.pods.manifests.iter().any(|it| it.path == usual)
+            && (exists(node, pod) || is_misdirected(node, pod)) =>
+        {
+            return Some(vec![reversal::of_any(node, fault)?]);
         }
         [] => vec![manifests::restored(node, pod)?],
         [only] => {
@@ -53,11 +48,14 @@ pub(super) fn manifest(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
                 }) && files::restore(host, path).is_none()
             };
             if lost.iter().all(is_new) {
-                return container(node, pod);
+                return container(node, pod, fault);
             }
             let mut repairs: Vec<_> =
                 lost.iter().filter_map(|path| files::restore(host, path)).collect();
-            if repairs.len() == lost.len() && runs_in_vain(node, pod) {
+            if repairs.is_empty() {
+                // A flag that only this host has may still need its file.
+                repairs.extend(reversal::of(node, fault, Some(pod), |it| it.reference.is_some()));
+            } else if repairs.len() == lost.len() && runs_in_vain(node, pod) {
                 repairs[0].pod = Some(pod.name().to_owned());
                 repairs[0].what += " and restart etcd";
             }
@@ -87,13 +85,17 @@ fn exists(node: &Node<'_>, pod: Pod) -> bool {
 }
 
 /// Returns the repair of a pod whose container does not start or exits, although its files are intact.
-pub(super) fn container(node: &Node<'_>, pod: Pod) -> Option<Vec<HostRepair>> {
+pub(super) fn container(node: &Node<'_>, pod: Pod, fault: &Fault) -> Option<Vec<HostRepair>> {
     let own = node.kube.facts.manifests_of(pod.name()).next()?;
+    let reversal = reversal::of_any(node, fault);
+    // Flags are edited in place, and the whole of what last ran needs no name.
+    let of_flags = reversal.clone().filter(|it| matches!(it.fix, RepairAction::SetFlags { .. }));
     let repair = rolled_back(node, pod, own)
         .or_else(|| image(node, pod, own))
         .or_else(|| resolver(node, pod))
-        .or_else(|| reverted(node, pod, own))
-        .or_else(|| edit_reverted(node, pod, own))?;
+        .or(of_flags)
+        .or_else(|| edit_reverted(node, pod, own))
+        .or(reversal)?;
     Some(without_back_off(node, vec![repair]))
 }
 
@@ -186,42 +188,6 @@ fn resolver(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
     let config =
         facts.kubelet.needs.iter().find(|path| **path == node.kube.layout.kubelet_config.value)?;
     files::replace(host, config)
-}
-
-/// Reverts the flags that make the process exit: to the values of a copy that worked, or else by removing the flag.
-fn reverted(node: &Node<'_>, pod: Pod, own: &PodManifest) -> Option<HostRepair> {
-    let error = node.kube.facts.pods.exits.get(pod.name())?.error.as_deref()?;
-    let model = changes::model(node, pod).filter(|model| model.manifest.image == own.image);
-    let mut flags = model.as_ref().map_or_default(|model| model.reverting(own));
-    flags.retain(|flag, value| {
-        !OF_DATA.contains(&flag.as_str()) && value.as_deref() != Some(REDACTED)
-    });
-    let is_named = |flag: &String| {
-        error.contains(flag) || own.flags.get(flag).is_some_and(|it| blames(error, it))
-    };
-    if let Some(flag) = rejected_flag(error) {
-        // If the name of an existing flag was mistyped, the model has the same value under the right name.
-        let value = own.flags.get(flag)?;
-        flags.retain(|name, old| !own.flags.contains_key(name) && old.as_ref() == Some(value));
-        flags.insert_before(0, flag.to_owned(), None);
-    } else if node.host.was_changed(&own.path) || own.flags.values().any(|it| it.contains(" - --"))
-    {
-        return None;
-    } else if flags.keys().any(is_named) {
-        flags.retain(|flag, _| is_named(flag));
-    } else if flags.is_empty() || flags.len() > MOST_UNNAMED || has_damaged_data(node, pod, own) {
-        return None;
-    }
-    let said = flags.iter().map(|(flag, value)| match value {
-        Some(value) => format!("set `--{flag}={value}`"),
-        None => format!("remove `--{flag}`"),
-    });
-    let what = format!("{} in {}", said.collect::<Vec<_>>().join(", "), own.path);
-    Some(HostRepair::new(
-        &node.host.name,
-        what,
-        RepairAction::SetFlags { path: own.path.clone(), flags },
-    ))
 }
 
 /// Reverts all edits of a failing pod's manifest. Another image is reverted only if it cannot have run.

@@ -31,6 +31,7 @@ pub(super) fn of(repair: &HostRepair) -> Scope {
         | RepairAction::SavedImages { .. } => Scope::Prerequisite,
         RepairAction::UseManifest { path, .. }
         | RepairAction::Write { path, .. }
+        | RepairAction::SetServer { path, .. }
         | RepairAction::Restore { path, .. } => Scope::Settings(vec![path.clone()]),
         RepairAction::SetFlags { flags, .. } => Scope::Settings(flags.keys().cloned().collect()),
         RepairAction::RemoveFlag { flag, .. } => Scope::Settings(vec![flag.clone()]),
@@ -53,6 +54,10 @@ pub(super) fn of(repair: &HostRepair) -> Scope {
             name.clone(),
             "it may be the first step of a rotation; what its key has signed stops working"
                 .to_owned(),
+        ),
+        RepairAction::Bind { .. } => Scope::Decision(
+            "role-bindings".to_owned(),
+            "they may have been deleted on purpose".to_owned(),
         ),
         RepairAction::Reset { .. } => Scope::Decision(
             format!("reset/{}", repair.host),

@@ -1,10 +1,12 @@
 //! Plans the repairs of the systemd units: the container runtime, the kubelet, etcd and a server.
 
+use super::super::finding::Fault;
 use super::super::known_errors::{SWAP, file_in_the_way, rejected_flag};
 use super::super::own_state;
-use super::super::services::{exits, lost_files, unconfigured};
-use super::candidates::{ending_back_off, must_not_start};
-use super::{files, pods, runtime};
+use super::super::services::{exits, lost_files, unconfigured, wrong_command};
+use super::super::unit_files::{self, OF_KUBEADM, WrongCommand};
+use super::candidates::{ending_back_off, must_not_start, writing};
+use super::{files, pods, reversal, runtime};
 use crate::chain::subject::{Host, Node};
 use indexmap::IndexSet;
 use rrecover_state::kube::facts::{EMPTY, NOT_EXECUTABLE, NodeFacts};
@@ -39,28 +41,54 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<Vec<HostRepair>> {
     Some(if has_kubelet { ending_back_off(node.host, repairs) } else { repairs })
 }
 
-pub(super) fn kubelet(node: &Node<'_>) -> Option<Vec<HostRepair>> {
+pub(super) fn kubelet(node: &Node<'_>, fault: &Fault) -> Option<Vec<HostRepair>> {
     let (host, facts) = (node.host, &*node.kube.facts);
     let broken =
         Broken { host, facts, unit: "kubelet", state: node.kube.kubelet, service: &facts.kubelet };
     (node.kube.is_node() || !node.kube.manifests.is_empty()).then_some(())?;
-    let repairs = match unconfigured(node) {
-        Some(_) => vec![files::restore_named(host, "/kubelet.service.d/10-kubeadm.conf")?],
-        None => without_state(host)
+    // The whole of what last ran needs no name.
+    let is_recorded =
+        host.record().is_some_and(|it| it.files.contains_key(&*node.kube.layout.kubelet_config));
+    let reverted = || reversal::of_any(node, fault).filter(|_| !is_recorded);
+    let repairs = match (wrong_command(node), unconfigured(node)) {
+        (Some(command), _) => vec![corrected(node, &command)?],
+        (None, Some(_)) => vec![files::restore_named(host, OF_KUBEADM)?],
+        (None, None) => without_state(host)
             .filter(|_| exits(node))
-            .or_else(|| broken.repairs())
+            .or_else(|| broken.repairs_or(reverted))
             .or_else(|| broken.start())?,
     };
     Some(restarting(repairs, ["kubelet"]))
 }
 
+/// Removes the drop-in that has a wrong command, or corrects the binary in a file that has to stay.
+fn corrected(
+    node: &Node<'_>,
+    WrongCommand { path, binaries }: &WrongCommand<'_>,
+) -> Option<HostRepair> {
+    if unit_files::is_foreign(node, path) {
+        return Some(moved_aside(node.host, path));
+    }
+    let (file, (named, own)) = (node.host.file(path)?, (*binaries)?);
+    let (what, text) =
+        (format!("replace {named} with {own} in {path}"), file.text.as_ref()?.replace(named, own));
+    Some(writing(&node.host.name, what, path, text, Some(file.permissions.clone())))
+}
+
+fn moved_aside(host: &Host<'_>, path: &str) -> HostRepair {
+    HostRepair::new(
+        &host.name,
+        format!("move {path} aside"),
+        RepairAction::MoveAside { path: path.to_owned() },
+    )
+}
+
 /// Moves aside the files that the kubelet or a server fails to read, if it creates all of them again.
 fn without_state(host: &Host<'_>) -> Option<Vec<HostRepair>> {
     let repair = |(path, _): (&String, &str)| {
-        let fix = RepairAction::MoveAside { path: path.clone() };
         own_state::is_rebuilt(host, path).then(|| HostRepair {
             caveat: "it is created again".to_owned(),
-            ..HostRepair::new(&host.name, format!("move {path} aside"), fix)
+            ..moved_aside(host, path)
         })
     };
     let repairs: Vec<_> =
@@ -137,6 +165,11 @@ fn restarting<'u>(
 impl Broken<'_> {
     /// Returns the repairs of whatever keeps the unit from starting.
     fn repairs(&self) -> Option<Vec<HostRepair>> {
+        self.repairs_or(|| None)
+    }
+
+    /// Like [`Self::repairs`]. The `reversal` of single settings is preferred to the replacement of a whole file.
+    fn repairs_or(&self, reversal: impl FnOnce() -> Option<HostRepair>) -> Option<Vec<HostRepair>> {
         let Self { host, unit, .. } = *self;
         if self.service.enabled.starts_with("masked") {
             // systemd calls a unit masked if its file is empty, as after a crash or on a full disk.
@@ -174,7 +207,18 @@ impl Broken<'_> {
         let lost = lost_files(host, self.facts, (self.service, self.state));
         let lost = lost.filter_map(|(path, damage)| self.replaced(path, damage));
         let lost = Some(lost.collect::<Vec<_>>()).filter(|lost| !lost.is_empty());
-        self.without_flag(error).or(lost).or_else(|| self.reconfigured(error))
+        let edited = || self.like_peer(error).or_else(reversal).map(|it| vec![it]);
+        self.without_flag(error).or(lost).or_else(edited).or_else(|| self.reconfigured(error))
+    }
+
+    /// Takes back the unit's file that has what the error quotes, if the host has no record to go back to.
+    fn like_peer(&self, error: &str) -> Option<HostRepair> {
+        let node = self.host.node().filter(|_| self.host.record().is_none())?;
+        let path = unit_files::blamed(&node, self.service, error)?;
+        if unit_files::is_foreign(&node, path) {
+            return Some(moved_aside(self.host, path));
+        }
+        files::replace(self.host, path)
     }
 
     /// Returns the repair of a damaged file.

@@ -4,6 +4,7 @@
 //! collects [`Evidence`] of both, and `chain::reference` chooses among its sources.
 
 pub mod damaged;
+pub mod edit;
 mod file;
 mod harmless;
 pub(super) mod pod;
@@ -82,6 +83,10 @@ pub struct Objects {
     pub versions: IndexMap<String, IndexMap<String, String>>,
     /// The keys with which stored objects are encrypted, as `PROVIDER:NAME`; `None` if etcd's data was not read.
     pub encryption_keys: Option<Vec<String>>,
+    /// kubeadm's `ClusterConfiguration`. It may have secrets.
+    pub cluster_configuration: Option<String>,
+    /// The `KubeletConfiguration` that kubeadm gives to each node.
+    pub kubelet_configuration: Option<String>,
 }
 
 /// What is known about a host's past. All but the record is collected only for a host that needs a repair.
@@ -94,4 +99,8 @@ pub struct Evidence {
     pub data_directories: Option<Vec<DataDirectory>>,
     /// When the kubelet last renewed its Lease, in seconds since 1970 by the host's clock; 0 if it has none.
     pub heartbeat: Option<i64>,
+    /// The manifests that the host's kubeadm generates from the cluster's configuration.
+    pub generated: Vec<PodSpec>,
+    /// The files of the kubelet's and the runtime's packages that differ from what was installed.
+    pub modified: Vec<String>,
 }

@@ -22,7 +22,7 @@ const LIMIT_RANGER: &str = "kubernetes.io/limit-ranger";
 
 /// A Pod object with at least one container. It may contain secrets until it is [masked](Self::masked).
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PodSpec(Value);
+pub struct PodSpec(pub(super) Value);
 
 impl std::fmt::Debug for PodSpec {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -63,6 +63,11 @@ impl PodSpec {
 
     pub fn name(&self) -> &str {
         text(&self.0["metadata"]["name"])
+    }
+
+    /// Returns the value of an annotation.
+    pub fn annotation(&self, name: &str) -> Option<&str> {
+        self.0["metadata"]["annotations"][name].as_str()
     }
 
     pub(crate) fn container(&self) -> &Value {
@@ -225,7 +230,7 @@ impl PodSpec {
     #[must_use]
     pub fn masked(&self) -> Self {
         let mut masked = self.clone();
-        each_text("", &mut masked.0, &mut |name, text| *text = masked_word(name, text));
+        mask_all(&mut masked.0);
         masked
     }
 
@@ -344,6 +349,11 @@ pub(super) fn masked_word(name: &str, word: &str) -> String {
     }
 }
 
+/// Replaces each possible secret in a value with its digest.
+pub(super) fn mask_all(value: &mut Value) {
+    each_text("", value, &mut |name, text| *text = masked_word(name, text));
+}
+
 /// Calls `visit` for each text, with the name of its field, variable or flag.
 fn each_text(name: &str, value: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
     match value {
@@ -380,7 +390,7 @@ fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
     }
 }
 
-fn remove_defaults(value: &mut Value) {
+pub(super) fn remove_defaults(value: &mut Value) {
     let is_default = |name: &str, value: &Value| {
         let mut named = DEFAULTS.iter().filter(|(field, _)| *field == name);
         value.is_null() || named.any(|(_, it)| it.parse::<Value>().is_ok_and(|it| it == *value))

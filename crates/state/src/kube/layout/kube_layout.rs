@@ -98,6 +98,15 @@ pub struct KubeLayout {
     /// Every file in `manifest_dir`.
     #[serde(skip)]
     pub pods: Vec<PodManifest>,
+    /// Every file in the declared directory, if `manifest_dir` is another.
+    #[serde(skip)]
+    pub unread_pods: Vec<PodManifest>,
+    /// The kubelet's `maxPods`, if it is set.
+    #[serde(skip)]
+    pub max_pods: Option<usize>,
+    /// The kubelet's hard eviction thresholds that are set, by signal.
+    #[serde(skip)]
+    pub eviction: IndexMap<String, String>,
     /// etcd's manifest, also if it was moved aside.
     #[serde(skip)]
     pub etcd_pod: Option<PodManifest>,
@@ -229,6 +238,11 @@ impl KubeLayout {
     /// The path of kubeadm's kubeconfig for administrators, which need not exist.
     pub fn admin_conf(&self) -> String {
         format!("{}/admin.conf", self.config_dir)
+    }
+
+    /// The same for the kubeconfig that depends on no role binding.
+    pub fn super_admin_conf(&self) -> String {
+        format!("{}/super-admin.conf", self.config_dir)
     }
 
     /// Whether `kubeconfig` is more than the controller manager's.

@@ -6,6 +6,16 @@ use super::sources::Reader;
 use crate::directory::parent;
 use crate::kube::adapt::file_name;
 
+/// What the kubelet measures to decide whether it evicts pods.
+const EVICTION_SIGNALS: [&str; 6] = [
+    "memory.available",
+    "nodefs.available",
+    "nodefs.inodesFree",
+    "imagefs.available",
+    "imagefs.inodesFree",
+    "pid.available",
+];
+
 impl KubeLayout {
     /// Returns the path of the socket at which the kubelet expects its runtime; empty if none is configured.
     pub(super) fn read_kubelet(&mut self, reader: &mut Reader<'_>) -> Located {
@@ -61,6 +71,15 @@ impl KubeLayout {
             .map(ToString::to_string)
             .or(files.get("/kind").first().map(|_| String::new()));
         self.find_manifests(reader, pods);
+        self.max_pods = setting("max-pods", "/maxPods").pop().and_then(|it| it.parse().ok());
+        let by_flag = command.flag("eviction-hard").pop().unwrap_or_default();
+        let threshold = |signal: &str| {
+            let flagged =
+                by_flag.split(',').find_map(|it| it.strip_prefix(signal)?.strip_prefix('<'));
+            let configured = files.get(&format!("/evictionHard/{signal}")).pop().map(|it| it.value);
+            Some((signal.to_owned(), flagged.map(str::to_owned).or(configured)?))
+        };
+        self.eviction = EVICTION_SIGNALS.into_iter().filter_map(threshold).collect();
 
         let mut socket = Located::default();
         let endpoints = setting("container-runtime-endpoint", "/containerRuntimeEndpoint");
@@ -109,7 +128,8 @@ impl KubeLayout {
         if pods.iter().any(|it| !it.name.is_empty())
             || (self.pods.is_empty() && pods.iter().all(|it| it.stem().is_some()))
         {
-            (self.manifest_dir, self.pods) = (directory, pods);
+            self.unread_pods = std::mem::replace(&mut self.pods, pods);
+            self.manifest_dir = directory;
         }
     }
 }

@@ -38,7 +38,7 @@ impl Located {
         Self { value: value.into(), origin, source: source.to_owned(), overruled: None }
     }
 
-    pub(in crate::kube) fn usual(value: impl Into<String>) -> Self {
+    pub fn usual(value: impl Into<String>) -> Self {
         Self::new(value, Origin::Default, "")
     }
 

@@ -65,7 +65,7 @@ impl Documents {
         let value = |(path, document): &(String, Value)| {
             let text = match document.pointer(pointer)? {
                 Value::String(text) => text.clone(),
-                Value::Bool(value) => value.to_string(),
+                value @ (Value::Bool(_) | Value::Number(_)) => value.to_string(),
                 Value::Array(items) => {
                     items.iter().filter_map(Value::as_str).collect::<Vec<_>>().join(":")
                 }
