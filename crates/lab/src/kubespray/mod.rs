@@ -33,6 +33,8 @@ const DEADLINE: Duration = Duration::from_secs(4000);
 /// Kubespray, with what it needs from the cache.
 pub(super) struct Installer {
     kubespray: Kubespray,
+    /// The interpreter that the packages were installed for. With pyenv, `python3` depends on the directory.
+    python: String,
     /// A directory of Python packages.
     ansible: PathBuf,
     /// The directory that is served.
@@ -50,8 +52,10 @@ impl Installer {
         let checkout = &kubespray.checkout;
         let checkout = checkout.canonicalize().map_err(LabError::file("resolve", checkout))?;
         let requirements = checkout.join("requirements.txt");
-        let python = Process::new("python3").arg("--version").output().await?;
-        let key = cache::key(&[&read(&requirements)?, MITOGEN, &python]);
+        let version = Process::new("python3").arg("--version").output().await?;
+        let own = Process::new("python3").args(["-c", "import sys; print(sys.executable)"]);
+        let python = own.output().await?.trim().to_owned();
+        let key = cache::key(&[&read(&requirements)?, MITOGEN, &version]);
         let ansible = cache::filled(&format!("kubespray-ansible-{key}"), async |out| {
             tracing::info!("installing Ansible for Kubespray");
             let pip = Process::new("python3").args(["-m", "pip", "install", MITOGEN, "--target"]);
@@ -65,7 +69,7 @@ impl Installer {
             pack.args([out, &binaries, etcd, images.directory()]).output().await.map(drop)
         })
         .await?;
-        Ok(Self { kubespray: Kubespray { checkout, ..*kubespray }, ansible, mirror })
+        Ok(Self { kubespray: Kubespray { checkout, ..*kubespray }, python, ansible, mirror })
     }
 
     /// Makes a cluster of the lab's empty hosts, and waits until its nodes are ready.
@@ -92,8 +96,10 @@ impl Installer {
         write(&directory.join("downloads.yml"), DOWNLOADS)?;
         let [checkout, ansible, mirror] = [&self.kubespray.checkout, &self.ansible, &self.mirror]
             .map(|path| quote(&path.to_string_lossy()));
-        let settings =
-            format!("CHECKOUT={checkout} PYTHONPATH={ansible} MIRROR={mirror} ADDRESS={address}");
+        let python = quote(&self.python);
+        let settings = format!(
+            "CHECKOUT={checkout} PYTHON={python} PYTHONPATH={ansible} MIRROR={mirror} ADDRESS={address}"
+        );
         let play = directory.join("play");
         write(&play, &format!("#!/bin/sh\n{settings}\n{PLAY}"))?;
         std::fs::set_permissions(&play, std::fs::Permissions::from_mode(0o755))

@@ -1,5 +1,5 @@
 # Runs a playbook of Kubespray on this lab: `play cluster.yml`, with any options of ansible-playbook. The lines above
-# set CHECKOUT, PYTHONPATH, MIRROR and ADDRESS.
+# set CHECKOUT, PYTHON, PYTHONPATH, MIRROR and ADDRESS.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 export PYTHONPATH ANSIBLE_CONFIG="$CHECKOUT/ansible.cfg" ANSIBLE_CACHE_PLUGIN_CONNECTION="$here/facts"
@@ -9,8 +9,8 @@ export ANSIBLE_SSH_ARGS='-o BatchMode=yes' ANSIBLE_HOST_KEY_CHECKING=true LC_ALL
 cd "$CHECKOUT"
 
 playbook() {
-    python3 "$here/mirror.py" serve "$MIRROR" "$ADDRESS" \
-        timeout --foreground 3600 python3 -m ansible playbook --inventory "$here/../inventory-direct/inventory.ini" "$@"
+    "$PYTHON" "$here/mirror.py" serve "$MIRROR" "$ADDRESS" \
+        timeout --foreground 3600 "$PYTHON" -m ansible playbook --inventory "$here/../inventory-direct/inventory.ini" "$@"
 }
 
 [ -e "$here/downloads.json" ] || playbook "$here/downloads.yml"
