@@ -46,6 +46,7 @@ mod bootstrapped;
 mod crashed;
 mod diagnosed;
 mod drill;
+mod edited;
 mod external_ca;
 mod external_etcd;
 mod faults;

@@ -7,7 +7,7 @@ use crate::rehearsal::Rehearsal;
 const CONFIG: &str = "/var/lib/kubelet/config.yaml";
 const SCHEDULER: &str = "/etc/kubernetes/manifests/kube-scheduler.yaml";
 
-fn records(cluster: &Rehearsal) -> std::path::PathBuf {
+pub(crate) fn records(cluster: &Rehearsal) -> std::path::PathBuf {
     crate::cut_off::Operator::state(cluster).join("rrecover/hosts")
 }
 

@@ -1,13 +1,17 @@
 //! Puts the checks of a recovery around a built-in playbook that makes no decision.
 
+use super::canary;
 use super::catalog::plain_name;
 use super::file_restore::RESTORE_FILES;
 use super::node_leases::{list_until, silent_nodes};
+use super::observe::SETTLING;
 use super::run::Run;
 use rrecover_backup::manifest_in;
 use rrecover_base::error::Failure;
 use rrecover_decisions::judge::{Judge, NodeLeases};
+use rrecover_diagnosis::chain::does_not_work;
 use rrecover_ssh::Pool;
+use rrecover_state::kube::activity::Canary;
 use rrecover_state::status::ClusterStatus;
 use rrecover_state::wanted::WantedCluster;
 use std::path::PathBuf;
@@ -47,6 +51,25 @@ impl Run {
         Ok(before)
     }
 
+    /// Runs a canary, and describes the failure if its pod has not run.
+    pub(super) async fn canary(
+        &self,
+        pool: &Pool,
+        wanted: &WantedCluster,
+        status: &ClusterStatus,
+    ) -> Option<String> {
+        let (result, leftover) = canary::run(pool, wanted, status, SETTLING, async || ()).await?;
+        leftover.inspect(|it| self.notice(it));
+        match result {
+            Canary::Ran(node) => self.operator.detail(format!("the canary's pod ran on {node}")),
+            Canary::NotChecked(why) => self.notice(&format!("not checked: the canary: {why}")),
+            Canary::Failed(it) => {
+                return Some(format!("a new pod does not run: {}", it.describe()));
+            }
+        }
+        None
+    }
+
     /// Describes what worked `before` the playbook, and no longer does once the cluster has had its time to settle.
     pub(super) async fn worse(&self, pool: &Pool, before: &Before) -> Vec<String> {
         let Before { wanted, judge, .. } = before;
@@ -59,11 +82,20 @@ impl Run {
         };
         let list =
             async |holds: &dyn Fn(&NodeLeases) -> bool| list_until(pool, &after, holds).await;
-        Vec::from_iter(silent_nodes(judge, None, list).await)
+        // Such a playbook may be only one step of a recovery.
+        let is_due = does_not_work(wanted, &after).is_none();
+        let canary = async { if is_due { self.canary(pool, wanted, &after).await } else { None } };
+        let (silent, canary) = tokio::join!(silent_nodes(judge, None, list), canary);
+        silent.into_iter().chain(canary).collect()
     }
 }
 
 impl Before {
+    /// Whether the run may end with a canary.
+    pub(super) fn has_nodes(&self) -> bool {
+        !self.wanted.nodes.is_empty()
+    }
+
     /// Lists the nodes' Leases right before the first change.
     pub(super) async fn note_leases(&mut self, pool: &Pool) {
         if self.judge.watches_nodes()

@@ -2,7 +2,6 @@
 
 use super::active_run::{ActiveRun, Begin};
 use super::consent::needs_a_yes;
-use super::observe::SETTLING;
 use super::preflight::Planned;
 use super::rounds::{Acted, Environment, Rounds, succeed_unfinished};
 use super::run::Run;
@@ -17,7 +16,6 @@ use rrecover_diagnosis::kube_view::baseline;
 use rrecover_playbook::event::Event;
 use rrecover_ssh::Pool;
 use rrecover_state::departure::Departure;
-use rrecover_state::kube::activity::Canary;
 use rrecover_state::status::ClusterStatus;
 use rrecover_state::wanted::WantedCluster;
 use serde_json::json;
@@ -236,19 +234,7 @@ impl Environment for Live<'_> {
     }
 
     async fn canary(&self, wanted: &WantedCluster, status: &ClusterStatus) -> Option<String> {
-        let (result, leftover) =
-            super::canary::run(self.pool, wanted, status, SETTLING, async || ()).await?;
-        leftover.inspect(|it| self.notice(it));
-        match result {
-            Canary::Ran(node) => {
-                self.run.operator.detail(format!("the canary's pod ran on {node}"));
-            }
-            Canary::NotChecked(why) => self.notice(&format!("not checked: the canary: {why}")),
-            Canary::Failed(waiting) => {
-                return Some(format!("a new pod does not run: {}", waiting.describe()));
-            }
-        }
-        None
+        self.run.canary(self.pool, wanted, status).await
     }
 
     async fn node_leases(

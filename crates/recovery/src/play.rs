@@ -3,6 +3,7 @@
 use super::active_run::{ActiveRun, Begin};
 use super::consent::{Question, interrupted, left_before, refused};
 use super::guarded::guarded;
+use super::judged::Before;
 use super::live::DIAGNOSE;
 use super::preflight::Planned;
 use super::run::Run;
@@ -12,6 +13,7 @@ use rrecover_playbook::event::Event;
 use rrecover_playbook::plan::{Plan, PlannedTask};
 use rrecover_report::may_run;
 use rrecover_ssh::Pool;
+use rrecover_state::kube::activity::Canary;
 use rrecover_state::wanted::WantedCluster;
 use std::sync::Arc;
 
@@ -101,6 +103,9 @@ impl Run {
             self.not_locked(pool, &lock_hosts).await?;
             self.operator.propose(&plan, None, true);
             self.remarks.iter().for_each(|remark| self.notice(remark));
+            if before.as_ref().is_some_and(Before::has_nodes) {
+                self.notice(&format!("check: {}", Canary::PLANNED));
+            }
             let mut about = vec!["Run these destructive tasks?".to_owned()];
             // Built-in playbooks have tasks for every distribution, so the prompt lists only those that may run.
             let named = destructive.iter().filter(|task| !built_in || may_run(task));

@@ -2,9 +2,9 @@
 
 use super::{kubeadm, kubespray, with_load_balancer};
 use crate::{
-    application, authority, bootstrapped, crashed, external_ca, faults, followed, grown, killed,
-    like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked, other_port,
-    owners, renewed, salvaged, sandbox, scheduled, stacked, tidied, undone, unharmed,
+    application, authority, bootstrapped, crashed, edited, external_ca, faults, followed, grown,
+    killed, like_peers, lone_control_plane, lone_worker, maintained, misfit, moved, networked,
+    other_port, owners, renewed, salvaged, sandbox, scheduled, stacked, tidied, undone, unharmed,
 };
 use rrecover_lab::Spec;
 
@@ -37,6 +37,13 @@ story!(slow kubeadm_is_repaired_without_harm: kubeadm(1, 0) =>
     unharmed::what_could_not_start_again_is_not_stopped,
     unharmed::no_secret_of_the_configuration_leaks,
     unharmed::a_repair_that_stops_the_kubelet_is_rolled_back,
+);
+
+story!(slow kubeadm_shows_that_it_works: kubeadm(1, 0) =>
+    edited::a_canary_runs_and_leaves_nothing_behind,
+    edited::a_quota_leaves_the_canary_unchecked,
+    edited::an_application_that_cannot_run_is_no_fault,
+    edited::a_disabled_controller_is_found_by_kubeadms_manifest,
 );
 
 story!(slow kubeadm_is_salvaged: kubeadm(1, 0) =>
