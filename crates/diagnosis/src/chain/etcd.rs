@@ -1,6 +1,6 @@
 //! Checks the links of etcd. The state of each member comes from [`EtcdView`], which recoveries also decide on.
 
-use super::finding::{Fault, Pod, State};
+use super::finding::{Fault, Pod, State, Suspect};
 use super::subject::{Host, Node};
 use super::{changes, known_errors, network, pod_state, pods, services, unit_state};
 use crate::etcd_view::{Cluster, EtcdNode, EtcdView, unreachable_peers};
@@ -44,6 +44,10 @@ pub(super) fn unit(host: &Host<'_>) -> Option<State> {
 pub(super) fn pod(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| node.is_run(Deployment::Kubeadm))?;
     let mut fault = member(view, node).or_else(|| blocked(host))?;
+    // An edit that the error names may only look like damaged data.
+    fault
+        .suspects
+        .extend(view.crash(node).map(|_| Suspect::named(&host.name, Some(Pod::Etcd), &[])));
     if let Some(kube) = host.status.and_then(|status| status.kube()).filter(|_| is_down(node)) {
         let of_pod = pods::failure(&Node { host, kube, object: None }, Pod::Etcd, &fault.summary);
         fault.changes.clone_from(&of_pod.changes);
