@@ -23,6 +23,7 @@ from faults import Fault
 from k3s import K3s, K3sWithSqlite
 from labs import Kubeadm, Lab, Outcome, ThreeControlPlanes
 from lived_in import LivedIn, LivedInThree
+from settings import Settings
 from unread import Unread, UnreadK3s, UnreadKubeadm
 
 SHAPES = {
@@ -32,6 +33,7 @@ SHAPES = {
     "edges-1": Edges,
     "k3s-1": K3s,
     "sqlite-1": K3sWithSqlite,
+    "settings-1": Settings,
     "lived-in-1": LivedIn,
     "lived-in-3": LivedInThree,
     "unread-kubeadm": UnreadKubeadm,
@@ -111,7 +113,9 @@ class Sweep:
 
     def __init__(self, options: argparse.Namespace) -> None:
         self.options, self.lock, self.starting = options, threading.Lock(), threading.Lock()
-        self.file = RECORDINGS / (options.shape + ("-repairs.tsv" if options.repair else ".jsonl.zst"))
+        # The references of an edit are not among the hosts' answers, so only its result is kept.
+        ending = "-repairs.tsv" if options.repair else ".tsv" if options.shape == "settings-1" else ".jsonl.zst"
+        self.file, self.is_table = RECORDINGS / (options.shape + ending), ending.endswith(".tsv")
         self.results = self.read()
         # A fault that a single host survives needs no repair on one of several.
         single = RECORDINGS / ("etcd-1.jsonl.zst" if options.shape == "etcd-1" else "kubeadm-1.jsonl.zst")
@@ -124,7 +128,7 @@ class Sweep:
         """Returns the stored results by the name of their fault."""
         if not self.file.exists():
             return {}
-        if self.options.repair:
+        if self.is_table:
             return {line.split("\t")[0]: line for line in self.file.read_text().splitlines()}
         lines = zstd.decompress(self.file.read_bytes()).decode().splitlines()
         return {json.loads(line)["fault"]: line for line in lines}
@@ -140,7 +144,7 @@ class Sweep:
         text = "".join(f"{line}\n" for line in sorted(self.results.values())).encode()
         of = zstd.CompressionParameter
         options: dict[int, int] = {of.compression_level: level, of.enable_long_distance_matching: 1, of.window_log: 27}
-        self.file.write_bytes(text if self.options.repair else zstd.compress(text, options=options))
+        self.file.write_bytes(text if self.is_table else zstd.compress(text, options=options))
 
     def is_wanted(self, fault: Fault) -> bool:
         """Whether the options select a fault."""
@@ -170,6 +174,8 @@ class Sweep:
                     self.store(fault, lab.recovered(fault, is_known=fault.name in self.intact))
                 elif isinstance(lab, Unread) and self.options.repair:
                     self.store(fault, lab.recovered(fault))
+                elif isinstance(lab, Settings) and not self.options.repair:
+                    self.store(fault, lab.judged(fault))
                 else:
                     self.store(fault, (repaired if self.options.repair else diagnosed)(lab, fault))
         finally:

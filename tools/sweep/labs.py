@@ -17,8 +17,8 @@ from faults import DISKS, LISTENER, PODS, Fault, derive
 
 # Seconds for each command. The first Kubernetes has to be built.
 DEADLINE = 3600
-# Seconds after a start at which a server that does not answer, and any other failure, count as permanent.
-SERVER_DEADLINE, CLIENT_DEADLINE = 18, 35
+# Seconds after a start at which a server that does not answer counts as broken.
+SERVER_DEADLINE = 18
 # Seconds for which a controller has to renew its lease.
 HELD = 4
 DATA = "var/lib/etcd"
@@ -69,6 +69,8 @@ class Lab:
     units: tuple[str, ...] = ("etcd",)
     # The hosts with etcd data. The last one is broken.
     hosts: tuple[str, ...] = ("node1",)
+    # Seconds after a start at which a failure of a server that answers counts as permanent.
+    client_deadline = 35
 
     def __init__(self, binary: str, directory: Path) -> None:
         self.binary, self.directory, self.name = binary, directory, f"sweep-{directory.name}"
@@ -166,7 +168,7 @@ class Lab:
         while True:
             asked = time.monotonic()
             try:
-                intact, deadline = self.serves(self.hosts[-1]), CLIENT_DEADLINE
+                intact, deadline = self.serves(self.hosts[-1]), self.client_deadline
             except OSError:
                 intact = False
             if intact or self.waited >= deadline:
