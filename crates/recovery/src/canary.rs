@@ -63,11 +63,12 @@ pub(super) async fn run(
     else {
         return unchecked("no host has an administrator's kubeconfig");
     };
-    let Some((image, nodes)) = placement(&api, &cluster).await else {
+    let (placed, has_network) = tokio::join!(placement(&api, &cluster), has_pod_network(&api));
+    let Some((image, nodes)) = placed else {
         return unchecked("no node that takes pods lists a sandbox image");
     };
     let name = format!("{}-{}", LABEL.1, &ulid::Ulid::generate().to_string().to_lowercase()[18..]);
-    let object = deployment(&name, &image, &nodes);
+    let object = deployment(&name, &image, &nodes, has_network);
     let result = match api.call(&format!("create --raw {DEPLOYMENTS} -f -"), Some(object)).await {
         Ok(_) => wait(&api, &name, seconds).await,
         Err(error) if is_policy(&error) => return unchecked(&error),
@@ -120,8 +121,14 @@ fn sandbox_image(node: &Value) -> Option<&str> {
     names.flatten().filter_map(Value::as_str).find(is_pause)
 }
 
-/// Returns a Deployment that the strictest Pod Security Standard allows, and that preempts no pod.
-fn deployment(name: &str, image: &str, nodes: &[String]) -> Value {
+/// A cluster in which no pod uses the pod network is built without one. Kubernetes before 1.28 rejects the question.
+async fn has_pod_network(api: &ApiServer) -> bool {
+    let list = api.get("/api/v1/pods?limit=1&fieldSelector=spec.hostNetwork=false").await;
+    list.ok().is_none_or(|it| it["items"].as_array().is_none_or(|all| !all.is_empty()))
+}
+
+/// Returns a Deployment that preempts no pod. With a pod network, the strictest Pod Security Standard allows it.
+fn deployment(name: &str, image: &str, nodes: &[String], has_network: bool) -> Value {
     let labels = json!({LABEL.0: LABEL.1, INSTANCE: name});
     let term = |node| json!({"matchFields": [{"key": "metadata.name", "operator": "In", "values": [node]}]});
     let required = json!({"nodeSelectorTerms": Vec::from_iter(nodes.iter().map(term))});
@@ -135,6 +142,7 @@ fn deployment(name: &str, image: &str, nodes: &[String]) -> Value {
         "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": required}},
         "tolerations": [{"operator": "Exists", "effect": "NoSchedule"}],
         "securityContext": {"runAsNonRoot": true, "runAsUser": 65535, "seccompProfile": {"type": "RuntimeDefault"}},
+        "hostNetwork": !has_network,
         "terminationGracePeriodSeconds": 0,
         "containers": [container],
     });
@@ -159,6 +167,7 @@ fn waiting(name: &str, (awaited, message): (Awaited, Option<String>), seconds: i
 async fn wait(api: &ApiServer, name: &str, seconds: u32) -> Canary {
     let end = Instant::now() + Duration::from_secs(seconds.into());
     let mut last = Canary::NotChecked("the API server has not listed its pod".to_owned());
+    let mut pod_name = None;
     loop {
         sleep(PAUSE).await;
         if let Ok(list) = api.get(&format!("{PODS}?labelSelector={INSTANCE}={name}")).await {
@@ -172,11 +181,27 @@ async fn wait(api: &ApiServer, name: &str, seconds: u32) -> Canary {
             if !matches!(last, Canary::Failed(_)) {
                 return last;
             }
+            pod_name = pod["metadata"]["name"].as_str().map(str::to_owned);
         }
         if Instant::now() >= end {
+            if let (Canary::Failed(waiting @ Waiting { message: None, .. }), Some(pod)) =
+                (&mut last, pod_name)
+            {
+                waiting.message = last_warning(api, &pod).await;
+            }
             return last;
         }
     }
+}
+
+/// Returns the message of the last warning among a pod's events, redacted.
+async fn last_warning(api: &ApiServer, pod: &str) -> Option<String> {
+    let selector = format!("type=Warning,involvedObject.name={pod}");
+    let list = api
+        .get(&format!("/api/v1/namespaces/default/events?fieldSelector={selector}"))
+        .await
+        .ok()?;
+    list["items"].as_array()?.last()?["message"].as_str().map(redact_quote)
 }
 
 /// Returns the result if the canary ended now, after so many seconds. Until it has a pod, its Deployment tells why.
