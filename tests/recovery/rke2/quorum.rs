@@ -23,7 +23,7 @@ pub(super) async fn quorum_is_lost_and_recovered() {
     a_failed_join_leaves_no_pods(&mut lab).await;
 
     let removed = lab.rrecover(&["play", "remove-node", "--yes", "-e", "node=node5"]).exits(0);
-    removed.says("delete its node");
+    removed.says("node deleted");
     lab.exec(WITHOUT_ETCD, &format!("{NO_PODS} && ! systemctl is-enabled rke2-server"))
         .await
         .unwrap();
