@@ -41,11 +41,13 @@ pub(super) async fn a_lost_server_comes_back_without_a_registry() {
     lab.exec("node1", &format!("{KUBECTL} delete secret kept")).await.unwrap();
     let restore = ["play", "restore-cluster-state", "--yes", "-e", &snapshot_in(&backup)];
     lab.rrecover(&restore).exits(0).says("VERIFIED");
-    lab.rrecover(&["undo", "--yes"]).exits(3).says("k3s and RKE2 run etcd themselves");
     lab.rrecover(&["play", "update-etcd", "--yes", "-eetcd_programs=new"])
         .exits(2)
         .says("update it with its installer");
     lab.exec("node1", &format!("{KUBECTL} get secret kept")).await.unwrap();
+    lab.rrecover(&["undo", "--yes"]).exits(0).says("VERIFIED");
+    let secrets = lab.exec("node1", &format!("{KUBECTL} get secrets -o name")).await.unwrap();
+    assert!(!secrets.contains("kept"), "{secrets}");
 
     // Only the test's own client comes from the old host.
     Brought::from(&lab, "node1", &["/opt/lab/etcdctl"]).replace(&mut lab, "node1").await;
