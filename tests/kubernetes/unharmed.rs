@@ -1,6 +1,6 @@
 //! A repair leaves alone what works, and is rolled back if it does harm.
 
-use crate::canaries::{PLANT, assert_none_leaks};
+use crate::decoys::{PLANT, assert_none_leaks};
 use crate::from_packages::eventually;
 use crate::rehearsal::Rehearsal;
 
@@ -126,11 +126,11 @@ pub(crate) async fn no_secret_of_the_configuration_leaks(cluster: &Rehearsal) {
     let plant =
         format!("cp {CONFIG} /run/config.yaml; {PLANT}\nsystemctl restart containerd kubelet");
     cluster.on("node1", &plant).await;
-    eventually(cluster, "node1", 120, "pgrep -f 'kube-scheduler.*canar[y]'").await;
+    eventually(cluster, "node1", 120, "pgrep -f 'kube-scheduler.*deco[y]'").await;
     assert!(cluster.becomes_healthy());
     assert_eq!(assert_none_leaks(cluster), Some(0));
     let unknown =
-        format!(r"sed -i 's/^    - kube-scheduler$/&\n    - --site-w=canary-w/' {SCHEDULER}");
+        format!(r"sed -i 's/^    - kube-scheduler$/&\n    - --site-w=decoy-w/' {SCHEDULER}");
     cluster.on("node1", &unknown).await;
     eventually(cluster, "node1", 120, "grep -rq 'unknown flag' /var/log/pods/*scheduler*").await;
     assert_eq!(assert_none_leaks(cluster), Some(0));

@@ -16,8 +16,8 @@ mod support;
 #[path = "../support/backup_keys.rs"]
 mod keys;
 
-#[path = "../support/canaries.rs"]
-mod canaries;
+#[path = "../support/decoys.rs"]
+mod decoys;
 
 #[path = "../support/checkout.rs"]
 mod checkout;

@@ -1,6 +1,6 @@
 //! No secret in a host's configuration reaches a record, a journal, a bundle or the output, on any distribution.
 
-use super::canaries::{PLANT, assert_none_leaks};
+use super::decoys::{PLANT, assert_none_leaks};
 use super::rehearsal::Rehearsal;
 use rrecover_lab::{Flavour, Spec};
 

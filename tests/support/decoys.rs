@@ -5,7 +5,7 @@ use crate::keys::said;
 use std::process::Command;
 
 /// The script that plants them. It prints the files that it has changed.
-pub(crate) const PLANT: &str = include_str!("canaries.sh");
+pub(crate) const PLANT: &str = include_str!("decoys.sh");
 
 /// Runs each kind of diagnosis, then a recovery, and a diagnosis with a bundle. Returns the recovery's exit code.
 pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
@@ -34,8 +34,8 @@ pub(crate) fn assert_none_leaks(operator: &impl Operator) -> Option<i32> {
     let stored = stored.unwrap();
     assert!(stored.status.success());
     all += &String::from_utf8_lossy(&stored.stdout);
-    let before = |at: usize| all.get(at.saturating_sub(200)..at + 8).unwrap_or("canary");
-    let leaks: Vec<_> = all.match_indices("canary").map(|(at, _)| before(at)).collect();
+    let before = |at: usize| all.get(at.saturating_sub(200)..at + 8).unwrap_or("decoy");
+    let leaks: Vec<_> = all.match_indices("decoy").map(|(at, _)| before(at)).collect();
     assert_eq!(leaks.first(), None, "{} leaks", leaks.len());
     code
 }
