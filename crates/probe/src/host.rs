@@ -48,7 +48,7 @@ pub enum LookError {
     #[error("the probe script exited with status {rc}: {stderr}")]
     Script { rc: i32, stderr: String },
     /// The probe timed out. Holds the names of the unfinished sections.
-    #[error("{}", super::too_slow(.0))]
+    #[error("{}", crate::observe::too_slow(.0))]
     Unanswered(Vec<String>),
     #[error("the host's files still refer to others after {0} round trips")]
     Endless(usize),

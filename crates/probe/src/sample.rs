@@ -1,7 +1,8 @@
 //! Reads the revisions and hashes of all voting members at the same time, so that their data can be compared.
 
 use super::access::{EtcdAccess, is_denied};
-use super::{ProbeHost, own_urls, tunnel};
+use super::queries::own_urls;
+use super::{ProbeHost, tunnel};
 use futures_util::future::join_all;
 use indexmap::IndexMap;
 use rrecover_etcd_api::Client;

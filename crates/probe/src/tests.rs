@@ -1,8 +1,12 @@
 //! Tests the parts of the probe that need no etcd. `tests/etcd/probe.rs` tests it on real clusters.
 
 use super::member::log::signs;
+use super::observe::reach;
 use super::*;
-use rrecover_state::status::LogSign;
+use rrecover_ssh::TransportError;
+use rrecover_state::paths::EtcdPaths;
+use rrecover_state::status::{DataContent, EtcdHost, LogSign, Reach};
+use std::time::Duration;
 
 #[test]
 fn log_lines_are_known_by_what_etcd_writes() {
