@@ -15,7 +15,12 @@ async fn keeps_its_secrets(flavour: Flavour, restart: &str, stop: &str) {
     lab.wait_for_quorum("node1").await;
     assert_none_leaks(&lab);
     let has_record = lab.state().join("rrecover/hosts").exists();
-    assert!(has_record || matches!(flavour, Flavour::Openshift4 | Flavour::Rke1));
+    match flavour {
+        // Its stand-in has no API, so nothing shows that the cluster works.
+        Flavour::Microshift => assert!(!has_record),
+        Flavour::Openshift4 | Flavour::Rke1 => {}
+        _ => assert!(has_record),
+    }
     lab.exec("node1", stop).await.unwrap();
     assert_none_leaks(&lab);
 }
