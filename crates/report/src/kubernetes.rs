@@ -5,7 +5,7 @@ use super::style::{Style, harmless};
 use super::table::table;
 use rrecover_diagnosis::kube_view::{KubeDiagnosis, KubeFinding, NodeVerdict};
 use rrecover_state::kube::certificates::{Issuer, day};
-use rrecover_state::kube::status::KubeHost;
+use rrecover_state::kube::status::{KubeHost, NodeView};
 use rrecover_state::status::{ClusterStatus, HostStatus};
 
 /// The diagnosis of Kubernetes as text, with a newline at its end.
@@ -51,24 +51,27 @@ pub(super) fn nodes(
     ];
     for finding in diagnosis.findings.iter().filter(|finding| shown(finding)) {
         let seen = finding.host.as_ref().and_then(|host| status.hosts.get(host));
-        rows.push(row(finding, seen, diagnosis, kubelet_version(status, &finding.node)));
+        rows.push(row(finding, seen, diagnosis, object(status, &finding.node)));
     }
     table(&telling(only_mixed_versions(rows)))
 }
 
-/// The version of a node's kubelet, as an API server reports it.
-fn kubelet_version<'a>(status: &'a ClusterStatus, node: &str) -> Option<&'a str> {
+/// A node as an API server reports it.
+fn object<'a>(status: &'a ClusterStatus, node: &str) -> Option<&'a NodeView> {
     let apis = status.hosts.values().filter_map(|host| host.kube()?.api.as_ref()?.as_ref().ok());
-    let node = apis.flat_map(|api| api.nodes.iter().flatten()).find(|one| one.name == node)?;
-    Some(node.kubelet_version.as_str()).filter(|version| !version.is_empty())
+    apis.flat_map(|api| api.nodes.iter().flatten()).find(|one| one.name == node)
 }
 
 fn row(
     finding: &KubeFinding,
     seen: Option<&HostStatus>,
     whole: &KubeDiagnosis,
-    version: Option<&str>,
+    object: Option<&NodeView>,
 ) -> Vec<String> {
+    let version = object.map(|it| it.kubelet_version.as_str()).filter(|it| !it.is_empty());
+    let pressure = object
+        .and_then(|it| it.pressures.first())
+        .filter(|_| finding.verdict == NodeVerdict::Healthy);
     let unknown = || "-".to_owned();
     let kube = seen.and_then(HostStatus::kube);
     let server = seen.and_then(HostStatus::server);
@@ -88,7 +91,7 @@ fn row(
             if ready { "ready" } else { "no" }.to_owned()
         }),
         of_node.and_then(first_to_end).unwrap_or_else(unknown),
-        state(finding.verdict).to_owned(),
+        harmless(pressure.map_or(state(finding.verdict), String::as_str)),
         marked(finding.declared_broken),
     ]
 }

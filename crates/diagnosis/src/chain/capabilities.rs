@@ -99,7 +99,16 @@ fn evidence(cluster: &KubeView<'_>, capability: Capability) -> (CapabilityState,
         ),
         (Capability::Datastore, _) => (
             cluster.has_api(),
-            "the datastore passes the API server's checks, and no member logs slow syncs",
+            if cluster
+                .status
+                .hosts
+                .values()
+                .any(|it| it.etcd.as_ref().is_some_and(|it| it.running_for.is_some()))
+            {
+                "the datastore passes the API server's checks, and no member logs slow syncs"
+            } else {
+                "the datastore passes the API server's checks"
+            },
             "whether the datastore keeps up",
         ),
     };
