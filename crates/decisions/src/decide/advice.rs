@@ -104,7 +104,8 @@ fn without_changes_to_etcd(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<R
 /// Returns the remediations for a cluster that needs a recovery. Bringing unreachable hosts online comes first.
 fn acting(view: &EtcdView<'_>, draft: DecisionBuilder) -> Vec<Remedy> {
     let etcd = draft.etcd.clone();
-    if let Err(veto) = Guard::default().check(view.wanted, view.status, &Change::from(&etcd)) {
+    let guard = Guard::new(view.wanted, view.status);
+    if let Err(veto) = guard.check(view.wanted, view.status, &Change::from(&etcd)) {
         return veto.ways;
     }
     if let Some(way) = unsafe_settings::advice(view).filter(|_| draft.action == Action::Start) {

@@ -122,7 +122,7 @@ impl<'a> Remaining<'a> {
     }
 
     /// Returns whether `other` is a member of `own`'s cluster, and has not split off into a cluster of its own.
-    fn lists(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
+    pub(super) fn lists(&self, own: Replica<'_>, other: Replica<'_>) -> bool {
         // Members that were each restored by hand with the same options have the same IDs.
         let is_apart = |(own, other): (&MemberView, &MemberView)| {
             own.cluster_id != other.cluster_id || own.member_id == other.member_id

@@ -1,9 +1,10 @@
 //! Checks every plan for data loss, independently of the code that made the decision.
 //!
 //! The guard takes only three facts from a decision: which hosts' data is started, restored and discarded. Data that is
-//! known to be newer than the kept data is discarded only if the operator named its host or chose the restore source.
-//! Any other loss needs confirmation. A [`Guard`] also remembers the probes and confirmations of earlier rounds.
+//! known to be newer than the kept data is discarded only if the operator named its host, chose the restore source,
+//! or gave up its cluster. Any other loss needs confirmation. A [`Guard`] also remembers the probes and confirmations of earlier rounds.
 
+mod abandoned;
 mod change;
 mod compare;
 mod loss;
@@ -47,9 +48,16 @@ pub struct Guard {
     /// For each host, the highest revision of its data, and whether its member ever served clients.
     revisions: BTreeMap<String, (i64, bool)>,
     agreed: Vec<Loss>,
+    /// The hosts whose cluster the operator had given up before this run.
+    abandoned: BTreeSet<String>,
 }
 
 impl Guard {
+    /// Returns the guard of a run whose first probe is `status`.
+    pub fn new(wanted: &WantedCluster, status: &ClusterStatus) -> Self {
+        Self { abandoned: abandoned::hosts(wanted, status), ..Self::default() }
+    }
+
     /// Records the clusters that have quorum, and each host's highest revision. A host that has become a second
     /// cluster is given up only by name.
     pub fn observe(&mut self, status: &ClusterStatus) {
@@ -99,7 +107,8 @@ impl Guard {
                 continue;
             }
             let relation = remaining.relation(replica);
-            let named = named_source || (gives_up && is_named(wanted, &host));
+            let is_abandoned = !restores && self.abandoned.contains(&host);
+            let named = named_source || (gives_up && (is_named(wanted, &host) || is_abandoned));
             let may_split = starts && remaining.may_be_left_by(replica);
             if (relation == Relation::Newer || may_split) && !named {
                 newer.push(replica);

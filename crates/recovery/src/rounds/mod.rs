@@ -138,7 +138,7 @@ impl<'e, E: Environment> Rounds<'e, E> {
         status: ClusterStatus,
     ) -> Self {
         let before = Before::new(&wanted, &status);
-        let (judge, guard) = (Judge::new(&wanted, &status), Some(Guard::default()));
+        let (judge, guard) = (Judge::new(&wanted, &status), Some(Guard::new(&wanted, &status)));
         Self {
             environment,
             options,

@@ -8,6 +8,7 @@
 //! `etcd_member`, data that is moved and never deleted in `etcd_restore`, certificates removed by their
 //! exact names in `pki`. A prefix such as `i_05_` or `s_02_` only groups tests.
 
+mod abandoned;
 mod advice;
 mod advice_ends;
 mod api_endpoint;
