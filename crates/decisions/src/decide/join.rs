@@ -7,6 +7,7 @@ use super::draft::{DecisionBuilder, RefusalBuilder};
 use super::{api_endpoint, at_once, endpoints, operator, quorum_kept, signers};
 use crate::decision::Action;
 use crate::decision::kube::{ApiServer, JoiningNode, KubeDecision};
+use rrecover_diagnosis::chain::started_empty;
 use rrecover_diagnosis::etcd_view::EtcdView;
 use rrecover_diagnosis::kube_view::{KubeView, NodeVerdict};
 use rrecover_state::kube::status::KubeHost;
@@ -127,6 +128,9 @@ impl<'p, 'a> Joining<'p, 'a> {
             planes.iter().filter_map(|node| endpoints::api_server(node)).collect();
         let backup = self.view.wanted.backup.as_ref();
         let saved_uid = || backup.and_then(|backup| backup.cluster_uid.clone());
+        // A cluster that has started without its data has a new identity, which a restore is meant to replace.
+        let is_replaced = draft.etcd.restore.is_some()
+            && started_empty(self.view.wanted, self.view.status).is_some();
         let mut kube = KubeDecision {
             coordinator: coordinator.map(|node| node.host.clone()),
             joining: hosts.iter().map(|node| self.joining(node)).collect::<Result<_, _>>()?,
@@ -146,7 +150,7 @@ impl<'p, 'a> Joining<'p, 'a> {
                 && (draft.etcd.joining.is_empty()
                     || at_once::api_serves_first(self.view, &draft.etcd.joining)),
             api_servers,
-            cluster_uid: self.kube_view.cluster_uid().or_else(saved_uid),
+            cluster_uid: self.kube_view.cluster_uid().filter(|_| !is_replaced).or_else(saved_uid),
             ..KubeDecision::default()
         };
         signers::for_control_planes(self.view, &mut kube);

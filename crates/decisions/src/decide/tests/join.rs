@@ -400,3 +400,12 @@ fn no_join_is_verified_while_the_kubelet_is_stopped() {
 fn kube_of<'a>(decision: &'a Decision, host: &str) -> &'a JoiningNode {
     kube(decision).joining.iter().find(|one| one.host == host).unwrap()
 }
+
+#[test]
+fn a_restore_is_expected_to_keep_the_identity_of_a_cluster_unless_that_is_empty() {
+    for (is_empty, expected) in [(false, Some("uid")), (true, None)] {
+        let case = wanting(Goal::RollBack, &three().snapshot(400))
+            .on("node1", |kube| kube.facts.kubeadm.lacks_kubeadm_config = is_empty);
+        assert_eq!(kube(&case.decided()).cluster_uid.as_deref(), expected);
+    }
+}
