@@ -28,6 +28,8 @@ pub(super) struct Look {
     pub(super) programs: String,
     /// The configured space quota, in bytes; 0 if unknown.
     pub(super) quota: i64,
+    /// See [`EnvFile::unadvertised_local_url`].
+    pub(super) local_url: Option<String>,
     /// The names of the requests that timed out.
     pub(super) unanswered: Vec<String>,
     /// Whether the data directory was inspected. If not, `etcd.data` is meaningless.
@@ -193,6 +195,7 @@ impl Look {
             inspected.marks.copies.clear();
         }
         let quota = installation.settings.as_ref().map_or(0, quota);
+        let local_url = installation.settings.as_ref().and_then(EnvFile::unadvertised_local_url);
         let etcd = EtcdHost {
             deployment: installation.deployment,
             manifest: installation.is_pod.then(|| installation.manifest.clone()),
@@ -220,7 +223,16 @@ impl Look {
             ..EtcdHost::default()
         };
         let programs = service.binaries.directory;
-        Self { etcd, credentials, peer_credentials, programs, quota, data_seen, ..Self::default() }
+        Self {
+            etcd,
+            credentials,
+            peer_credentials,
+            programs,
+            quota,
+            local_url,
+            data_seen,
+            ..Self::default()
+        }
     }
 
     /// Records how far the host's clock is ahead. Certificates are verified by that clock.

@@ -15,7 +15,7 @@ pub(crate) async fn ask_from(
     let known = other_peers(&look.etcd);
     let database = stored::database(&look.etcd);
     let (mut asked, answers, stored) = tokio::join!(
-        ask_members(look.etcd, access, target),
+        ask_members(look.etcd, look.local_url, access, target),
         access.peer_answers(&known),
         stored::members(access, database, access.deadline),
     );
@@ -64,8 +64,14 @@ fn unasked_peers(etcd: &EtcdHost) -> Vec<String> {
 }
 
 /// Queries the host's own member and all other members in parallel.
-async fn ask_members(mut etcd: EtcdHost, access: &EtcdAccess, target: &ProbeHost) -> EtcdHost {
-    let own = own_urls(target, etcd.config.as_ref());
+async fn ask_members(
+    mut etcd: EtcdHost,
+    local_url: Option<String>,
+    access: &EtcdAccess,
+    target: &ProbeHost,
+) -> EtcdHost {
+    let mut own = own_urls(target, etcd.config.as_ref());
+    own.extend(local_url.filter(|_| etcd.running_for.is_some()));
     let mut peers: Vec<_> = target.peers.iter().filter(|url| !own.contains(url)).cloned().collect();
     dedup(&mut peers);
 

@@ -5,7 +5,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::url::local_last;
+use crate::url::{is_local, local_last};
 use rrecover_base::etcd_data::EtcdConfig;
 
 /// An environment file, line by line.
@@ -89,6 +89,15 @@ impl EnvFile {
                 Line::Other(text) | Line::Setting { text, .. } => [text.as_str(), "\n"],
             })
             .collect()
+    }
+
+    /// Returns the loopback URL of a member that does not listen where it advertises itself. It may still serve the API
+    /// server beside it.
+    pub fn unadvertised_local_url(&self) -> Option<String> {
+        let [listened, advertised] = ["ETCD_LISTEN_CLIENT_URLS", "ETCD_ADVERTISE_CLIENT_URLS"]
+            .map(|key| urls(&self.get(key).unwrap_or_default()));
+        let is_advertised = listened.iter().any(|it| advertised.contains(it));
+        listened.into_iter().find(|it| is_local(it) && !is_advertised)
     }
 
     /// Extracts the configuration that a recovery needs. Unset values are empty.

@@ -126,3 +126,17 @@ fn any_text_can_be_read_and_comes_back() {
         assert_eq!(rendered.trim_end_matches('\n'), text.trim_end_matches('\n'));
     }
 }
+
+#[test]
+fn a_loopback_url_counts_only_if_the_member_listens_on_none_that_it_advertises() {
+    let local = |listened: &str| {
+        EnvFile::parse(&format!("{FILE}ETCD_LISTEN_CLIENT_URLS={listened}\n"))
+            .unadvertised_local_url()
+    };
+    assert_eq!(local("https://127.0.0.1:2379,https://10.0.0.1:2379"), None);
+    assert_eq!(local("https://10.0.0.1:2377"), None);
+    assert_eq!(
+        local("https://10.0.0.1:2377,https://127.0.0.1:2379").unwrap(),
+        "https://127.0.0.1:2379"
+    );
+}
