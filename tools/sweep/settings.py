@@ -53,21 +53,22 @@ class Settings(Kubeadm):
         return sorted((edit for path in FILES for edit in edits(path, self.on(f"cat {path}"))), key=Fault.rank)
 
     def judged(self, fault: Fault) -> str:
-        """Returns the row of a staged edit: what a client finds, the severity, and whether a cause names it."""
+        """Returns the row of a staged edit: what a client finds, the severity, and the words of a cause that name it."""
         outcome = self.observe()
         event = json.loads(self.run("diagnose", "--output", "json").stdout.splitlines()[-1])
         said = [text for it in event["causes"] for text in (it["summary"], *it["evidence"], *it["changes"])]
-        print(fault.name, outcome, event["severity"], said, flush=True)
+        print(fault.name, outcome, event["kubernetes"]["sentence"], said, event["kubernetes"]["next"], flush=True)
         # A pod that has started during the diagnosis was only slow.
         works = outcome.works or self.observe().works
-        is_named = any(re.search(rf"\b{re.escape(fault.culprit.lstrip('-'))}\b", it) for it in said)
+        name = rf"(?<![\w/]){re.escape(fault.culprit.lstrip('-'))}(?![\w-])"
+        naming = (found[0] for it in reversed(said) if (found := re.search(rf".{{0,50}}{name}.{{0,80}}", it)))
         running = len(self.on(f"ps -o pid= -C kubelet,{','.join(PODS)}").split())
         columns = [
             "held out" if fault.is_held_out() else "open",
             "survived" if running > len(PODS) else "fatal",
             "a pod runs" if works else "no pod runs",
-            event["severity"],
-            "named" if is_named else "not named",
+            f"{event['kubernetes']['verdict']}, {event['kubernetes']['severity']}",
+            next(naming, "not named"),
         ]
         return "\t".join([fault.name, *columns])
 

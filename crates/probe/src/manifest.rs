@@ -9,6 +9,19 @@ use rrecover_state::kube::manifest::PodManifest;
 pub(crate) const CONTROL_PLANE: [&str; 4] =
     ["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"];
 
+/// Names the field for whose lack a document with a `spec` is no pod.
+fn lack(pod: &serde_json::Value) -> &'static str {
+    if pod["spec"].is_null() {
+        ""
+    } else if pod["kind"] != "Pod" {
+        ": its `kind` is not `Pod`"
+    } else if pod["metadata"]["name"].is_null() {
+        ": it has no `name`"
+    } else {
+        ": its container has no `image`"
+    }
+}
+
 /// Parses a static pod manifest.
 pub fn manifest(path: &str, text: &str) -> PodManifest {
     let invalid = |error| PodManifest {
@@ -25,9 +38,14 @@ pub fn manifest(path: &str, text: &str) -> PodManifest {
             return invalid(format!("is not valid YAML{}", line.unwrap_or_default()));
         }
     };
+    let lack = lack(&pod);
     let Some(spec) = PodSpec::new(pod) else {
         let empty = text.trim().is_empty();
-        return invalid(if empty { EMPTY } else { "does not define a pod" }.to_owned());
+        return invalid(if empty {
+            EMPTY.to_owned()
+        } else {
+            format!("does not define a pod{lack}")
+        });
     };
     let mut manifest = spec.summary();
     if !CONTROL_PLANE.contains(&spec.name()) {

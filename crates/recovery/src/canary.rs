@@ -80,7 +80,7 @@ pub(super) async fn run(
     Some((result, delete(&api).await))
 }
 
-/// Returns a sandbox image, which only sleeps, and nodes that have it. Workers are preferred.
+/// Returns a sandbox image, which only sleeps, and nodes that have it. Workers are preferred, unless their hosts have a fault.
 async fn placement(api: &ApiServer, cluster: &KubeView<'_>) -> Option<(String, Vec<String>)> {
     let mut nodes: Vec<_> = cluster
         .nodes()
@@ -92,6 +92,10 @@ async fn placement(api: &ApiServer, cluster: &KubeView<'_>) -> Option<(String, V
                 && it.taints.is_empty()
         })
         .collect();
+    let stranded = cluster.stranded_nodes();
+    if nodes.iter().any(|it| !stranded.contains(&it.name)) {
+        nodes.retain(|it| !stranded.contains(&it.name));
+    }
     nodes.sort_by_key(|it| it.control_plane);
     // A node lists only its largest images, and a control plane has few.
     for batch in [nodes.chunks(MOST_NODES).next()?, nodes.rchunks(1).next()?] {

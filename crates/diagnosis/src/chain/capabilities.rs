@@ -6,6 +6,7 @@ use super::messages::summaries;
 use crate::kube_view::{Capability, CapabilityFinding, CapabilityState, KubeView};
 use rrecover_state::kube::activity::{Activity, Canary};
 use rrecover_state::kube::facts::DryRun;
+use std::collections::HashSet;
 
 const ALL: [Capability; 6] = [
     Capability::Writes,
@@ -41,11 +42,24 @@ pub(super) fn of(cluster: &KubeView<'_>, chain: &Chain) -> Vec<CapabilityFinding
         let broken = chain.broken.iter().find(|it| lost(it) == Some(capability));
         let (state, evidence) = match broken {
             Some(broken) => (CapabilityState::Failed, summaries([broken], cluster).concat()),
+            None if capability == Capability::Pods && lacks_workers(cluster, chain) => {
+                (CapabilityState::Failed, "no node that takes workloads is ready".to_owned())
+            }
             None => evidence(cluster, capability),
         };
         CapabilityFinding { capability, state, evidence }
     };
     ALL.map(finding).into()
+}
+
+/// Whether the cluster has nodes for workloads, and none of them is ready and reaches the API.
+fn lacks_workers(cluster: &KubeView<'_>, chain: &Chain) -> bool {
+    let silent = chain.broken.iter().filter(|it| it.link == Link::Endpoint);
+    let silent: HashSet<_> = silent.filter_map(|it| it.host.as_ref()).collect();
+    let silent = cluster.hosts().iter().filter(|it| silent.contains(&it.host));
+    let silent: HashSet<_> = silent.map(|it| cluster.name(it)).collect();
+    let mut workers = cluster.nodes().iter().filter(|it| !it.tainted).peekable();
+    workers.peek().is_some() && workers.all(|it| it.ready != "True" || silent.contains(&it.name))
 }
 
 fn evidence(cluster: &KubeView<'_>, capability: Capability) -> (CapabilityState, String) {

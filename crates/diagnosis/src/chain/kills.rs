@@ -67,6 +67,12 @@ pub(super) fn probes(node: &Node<'_>, pod: Pod) -> Option<State> {
             ),
             &["anonymous-auth"],
         ),
+        None if refusal.is_some_and(|it| it.ends_with("401")) && allows_all(node, pod) => (
+            format!(
+                "set `--authorization-mode` in {manifest} on WHO: `AlwaysAllow`, the default, rejects anonymous probes"
+            ),
+            &["authorization-mode"],
+        ),
         None => (
             format!("correct the probes in {manifest} on WHO"),
             &["Probe", "authentication-config"],
@@ -80,6 +86,16 @@ pub(super) fn probes(node: &Node<'_>, pod: Pod) -> Option<State> {
     let planes = node.host.cluster.hosts().iter().filter(|it| it.control_plane).count();
     let suspects = vec![Suspect::named(&node.host.name, Some(pod), settings)];
     Some(Fault { suspects, fatal: planes == 1, ..fault.seen(refusal).seen(anonymous) }.into())
+}
+
+/// Whether the pod is an API server that authorizes every request. It then turns anonymous authentication off.
+fn allows_all(node: &Node<'_>, pod: Pod) -> bool {
+    let flags = node.kube.facts.manifests_of(pod.name()).map(|it| &it.flags).next();
+    flags
+        .filter(|it| pod == Pod::ApiServer && !it.contains_key("authorization-config"))
+        .is_some_and(|it| {
+            it.get("authorization-mode").is_none_or(|mode| mode.contains("AlwaysAllow"))
+        })
 }
 
 /// Returns the evidence that an API server refuses its probes because they have no credentials.

@@ -4,7 +4,7 @@ use super::clocks::RENEW;
 use super::finding::{Fault, on_hosts};
 use crate::remedy::Remedy;
 use rrecover_state::distribution::Distribution;
-use rrecover_state::kube::facts::Listener;
+use rrecover_state::kube::facts::{Listener, NOT_ADMITTED};
 use rrecover_state::kube::service::{AT_MEMORY_LIMIT, HOST_OUT_OF_MEMORY};
 use std::net::IpAddr;
 
@@ -39,6 +39,8 @@ const KNOWN: &[(&[&str], Origin, &str, &str)] = &[
         "find the process that uses the port on WHO, and stop it", "rrecover exec -b HOSTS -- ss -ltnp"),
     (&[UNKNOWN_FLAG[0], UNKNOWN_FLAG[1], "invalid argument \"", "invalid value \""], Origin::Own,
         "correct or remove that flag on WHO", ""),
+    (&[NOT_ADMITTED], Origin::Any,
+        "lower what that pod requests on WHO, or give the node room for it, and restart the kubelet", ""),
     (&["permission denied"], Origin::Any, "correct the owner and mode of that path on WHO", ""),
     (&["no space left"], Origin::Any, "free up disk space on WHO", ""),
     (&["read-only file system"], Origin::Any,

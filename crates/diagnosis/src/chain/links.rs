@@ -19,6 +19,7 @@ use indexmap::IndexMap;
 use rrecover_state::kube::activity::Awaited;
 use rrecover_state::kube::server::ServerFacts;
 use rrecover_state::wanted::WantedNode;
+use std::collections::HashSet;
 
 /// Checks one link; `None` means that it holds.
 pub(super) enum Check {
@@ -264,6 +265,17 @@ impl Chain {
 }
 
 impl KubeView<'_> {
+    /// Returns the names of the nodes whose hosts are known to start no pod. They stay ready for a while.
+    pub fn stranded_nodes(&self) -> HashSet<String> {
+        let is_stranded = |wanted: &&WantedNode| {
+            let host = Host { wanted: Some(wanted), ..Host::new(self, wanted.host.clone()) };
+            let needed =
+                CHAIN.iter().filter(|it| matches!(it.0, Access | Runtime | Kubelet | Endpoint));
+            needed.into_iter().any(|it| matches!(host.check(&it.1), Some(State::Broken(_))))
+        };
+        self.hosts().iter().filter(is_stranded).map(|it| self.name(it)).collect()
+    }
+
     /// Returns the verdict on an inventory host, with the reasons. Its first broken link decides.
     pub fn judged(&self, wanted: &WantedNode) -> (NodeVerdict, Vec<String>) {
         let host = Host { wanted: Some(wanted), ..Host::new(self, wanted.host.clone()) };

@@ -6,7 +6,7 @@ use super::subject::Node;
 use super::{changes, containers, kills, known_errors};
 use crate::kube_view::NodeVerdict;
 use crate::remedy::Remedy;
-use rrecover_state::kube::facts::{MISSING, PodFacts};
+use rrecover_state::kube::facts::{MISSING, NOT_ADMITTED, PodFacts};
 use rrecover_state::kube::last_ran::PodSpec;
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::paths::Deployment;
@@ -190,7 +190,14 @@ pub(super) fn failure(node: &Node<'_>, pod: Pod, summary: &str) -> Fault {
 /// Returns the suspects of a pod that does not work: its manifest, and what the error quotes of the kubelet's settings.
 pub(super) fn suspects(node: &Node<'_>, pod: Pod) -> Vec<Suspect> {
     let host = &node.host.name;
-    let kubelet = error(node, pod).map(|_| Suspect::named(host, None, &[]));
+    let error = error(node, pod);
+    if error.as_ref().is_some_and(|it| it.contains(NOT_ADMITTED)) {
+        return vec![
+            Suspect::named(host, Some(pod), &["resources.requests", "nodeSelector"]),
+            Suspect::named(host, None, &["Reserved", "maxPods", "podsPerCore", "evictionHard"]),
+        ];
+    }
+    let kubelet = error.map(|_| Suspect::named(host, None, &[]));
     [Suspect::failing(host, Some(pod))].into_iter().chain(kubelet).collect()
 }
 

@@ -12,6 +12,9 @@ use rrecover_state::status::Unit;
 
 /// Parts of the kubelet's errors that blame the container runtime.
 const OF_RUNTIME: [&str; 3] = ["CreatePodSandbox", "CreateContainerError", "RunContainerError"];
+/// The default sockets of the container runtimes.
+const SOCKETS: [&str; 3] =
+    ["/run/containerd/containerd.sock", "/run/crio/crio.sock", "/run/cri-dockerd.sock"];
 
 pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
     let ((unit, state), facts) = (node.kube.runtime.as_ref()?, &node.kube.facts);
@@ -28,6 +31,12 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
         of_database.unwrap_or(fault).verdict(NodeVerdict::RuntimeDown)
     } else if let Some(fault) = own_state::of_runtime(node.host) {
         fault
+    } else if let Some(socket) = unusual_socket(facts) {
+        let remedy = "correct the kubelet's `containerRuntimeEndpoint` or `--container-runtime-endpoint` on WHO";
+        let fault = Fault::new("the kubelet on WHO finds no container runtime", remedy)
+            .seen([format!("{unit} runs, but the kubelet's socket {socket} does not exist")]);
+        let suspects = vec![Suspect::named(&node.host.name, None, &["containerRuntimeEndpoint"])];
+        return Some(with_changes(node, &facts.kubelet, Fault { suspects, ..fault }));
     } else if let Some(error) = &facts.cri.error {
         let fault = known_errors::fault(summary, error, &log(unit));
         fault.seen([format!("{unit} does not answer CRI requests: {error}")])
@@ -44,6 +53,13 @@ pub(super) fn runtime(node: &Node<'_>) -> Option<State> {
             .then_some(State::NotChecked(why));
     };
     Some(with_changes(node, &facts.runtime, fault))
+}
+
+/// Returns the socket that the kubelet is given, if it is missing and is no runtime's default.
+fn unusual_socket(facts: &NodeFacts) -> Option<&str> {
+    let (dialed, _) = facts.cri.error.as_ref()?.split_once(": connect: no such file")?;
+    let socket = dialed.rsplit_once("dial unix ")?.1;
+    (!SOCKETS.contains(&socket.trim_start_matches("/var"))).then_some(socket)
 }
 
 pub(super) fn kubelet(node: &Node<'_>) -> Option<State> {

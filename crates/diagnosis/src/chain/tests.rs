@@ -168,3 +168,33 @@ fn a_deleted_manifest_is_the_cause_while_its_process_still_shuts_down() {
     let (renamed, _) = concluded(&with(&["my-kube-apiserver"]));
     assert_eq!(links(&renamed), [Link::Edge(Pod::ControllerManager)]);
 }
+
+#[test]
+fn a_missing_socket_is_the_kubelets_fault_unless_it_is_the_default() {
+    let summary = |socket: &str| {
+        let error = format!("dial unix {socket}: connect: no such file or directory");
+        let cluster = whole().host("w1", |kube| kube.facts.cri.error = Some(error.clone()));
+        concluded(&cluster).0.causes.remove(0).summary
+    };
+    assert_eq!(summary("/run/nope.sock"), "the kubelet on w1 finds no container runtime");
+    assert_eq!(
+        summary("/var/run/containerd/containerd.sock"),
+        "the container runtime is down on w1"
+    );
+}
+
+#[test]
+fn an_api_server_that_allows_everything_refuses_its_probes_because_of_that() {
+    let (conclusion, _) = concluded(&whole().host("c1", |kube| {
+        let name = "kube-apiserver".to_owned();
+        kube.facts.pods.refused_probes.insert(name.clone(), "/livez returns 401".into());
+        kube.facts.pods.manifests.push(PodManifest { name, ..PodManifest::default() });
+    }));
+    assert!(conclusion.causes[0].remedy.what.contains("--authorization-mode"), "{conclusion:?}");
+}
+
+#[test]
+fn a_ready_node_whose_kubelet_is_down_is_stranded() {
+    let Cluster { wanted, status } = whole().host("w1", |kube| kube.kubelet = Unit::Inactive);
+    assert_eq!(KubeView::new(&wanted, &status).stranded_nodes(), ["w1".to_owned()].into());
+}

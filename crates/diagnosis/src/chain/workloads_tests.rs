@@ -74,6 +74,18 @@ fn nodes_that_all_evict_their_pods_are_the_cause() {
 }
 
 #[test]
+fn a_cluster_whose_only_worker_is_not_ready_is_not_called_working() {
+    let (conclusion, severity) = concluded(&with_api(|api| {
+        let nodes = api.nodes.as_mut().unwrap();
+        nodes.iter_mut().for_each(|it| it.tainted = true);
+        let worker = nodes.last_mut().unwrap();
+        (worker.tainted, worker.ready) = (false, "Unknown".into());
+    }));
+    assert!(conclusion.sentence.starts_with("Kubernetes does not fully work"), "{conclusion:?}");
+    assert_eq!(severity, Severity::Warning);
+}
+
+#[test]
 fn lost_bindings_are_one_cause() {
     let without = |is_lost: fn(&str) -> bool| {
         let lost = PERMISSIONS.iter().filter(|it| is_lost(it.binding));

@@ -1,10 +1,14 @@
 //! Reads the kubelet's service, and the errors in its log.
 
 use super::inputs::paths_in;
+use super::processes::{self, Components};
 use super::{binaries, last, service, shortened};
-use crate::collector::{Answers, Asked, Log, Run, all};
+use crate::collector::{Answers, Asked, Log, Run, Status, all};
+use crate::manifest::CONTROL_PLANE;
+use crate::scrubber::redact_quote;
 use indexmap::IndexMap;
 use regex::regex;
+use rrecover_state::kube::facts::NOT_ADMITTED;
 use rrecover_state::kube::kubeconfig;
 use rrecover_state::kube::service::Service;
 use rrecover_state::layout::KubeLayout;
@@ -15,6 +19,9 @@ pub(super) const UNIT: &str = "kubelet";
 
 /// The most errors that are kept of one log.
 pub(super) const MOST_ERRORS: usize = 25;
+
+/// Within how many seconds a kubelet has read a manifest, and has admitted or rejected its pod.
+const ADMITTED: i64 = 120;
 
 /// Returns the files of the kubelet's unit, of its configuration, and of its kubeconfig.
 pub(super) fn files(host: &Answers, layout: &KubeLayout) -> Asked<Service> {
@@ -77,6 +84,33 @@ pub(super) fn errors(host: &Answers) -> Asked<Vec<String>> {
     Ok(latest(earlier?.lines.iter().chain(recent?.lines)))
 }
 
+/// Returns why the running kubelet has not admitted the static pods that do not run. It logs that once, and as no error.
+pub(super) fn rejections(host: &Answers, layout: &KubeLayout) -> Asked<Vec<String>> {
+    let directory = layout.static_pod_path.as_deref().unwrap_or_default();
+    let manifests = all(CONTROL_PLANE.map(|pod| host.status(&format!("{directory}/{pod}.yaml"))));
+    let (components, unit) = (Components::read(host, ""), host.unit(UNIT));
+    let (components, Some(pid)) = (components?, unit?.pid()) else { return Ok(Vec::new()) };
+    let absent = CONTROL_PLANE.into_iter().zip(manifests?).filter(|it| !components.runs(it.0));
+    let rejection = |(pod, manifest): (&str, Option<Status>)| {
+        let Some(changed) = manifest.map(|it| it.changed) else { return Ok(None) };
+        let since = processes::started(host, pid)?.unwrap_or(0).max(changed) - 1;
+        let command = format!(
+            "journalctl _SYSTEMD_UNIT=kubelet.service _PID={pid} --since=@{since} --until=@{} -n 3000 --no-pager -o cat",
+            since + ADMITTED
+        );
+        let log = Log::matching("Failed to admit pod|Pod admission denied");
+        Ok(host.run(Run::new(&command).log(log))?.lines.iter().find_map(|it| rejected(pod, it)))
+    };
+    Ok(all(absent.map(rejection))?.into_iter().flatten().collect())
+}
+
+fn rejected(pod: &str, line: &str) -> Option<String> {
+    let [name, why] =
+        regex!(r#" pod="([^"]*)".* (?:err|message)="(.*)""#).captures(line)?.extract().1;
+    name.starts_with(&format!("kube-system/{pod}-"))
+        .then(|| redact_quote(&format!("{name} {NOT_ADMITTED}: {why}")))
+}
+
 /// Returns the latest error from each place in the kubelet's code, for each pod or manifest, oldest first.
 fn latest<'a>(lines: impl Iterator<Item = &'a String>) -> Vec<String> {
     let (mut errors, mut back_offs) = (IndexMap::<_, &str>::new(), HashMap::new());
@@ -104,6 +138,16 @@ fn latest<'a>(lines: impl Iterator<Item = &'a String>) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn the_rejection_of_a_static_pod_is_quoted() {
+        let line = r#"I0110 11:00:00.1 7 predicate.go:192] "Failed to admit pod" pod="kube-system/etcd-a" err="no cpu""#;
+        assert_eq!(
+            super::rejected("etcd", line).unwrap(),
+            "kube-system/etcd-a is not admitted: no cpu"
+        );
+        assert_eq!(super::rejected("kube-scheduler", line), None);
+    }
+
     #[test]
     fn a_failed_pull_is_the_latest_error_until_the_container_has_started_again() {
         let line = |error: &str| {

@@ -16,7 +16,8 @@ use rrecover_state::layout::KubeLayout;
 pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<NodeFacts> {
     let (errors, pods, stops) =
         (kubelet::errors(host), static_pods::read(host, layout), stops(host, layout, prefix));
-    let refused_probes = stops::refused(host, layout);
+    let (refused_probes, rejections) =
+        (stops::refused(host, layout), kubelet::rejections(host, layout));
     let unfit = pods.as_ref().map_err(|it| *it).and_then(|it| key_pairs::unfit(host, layout, it));
     let errors = errors.as_deref().map_err(|it| *it);
     let (saved, state_files) =
@@ -53,7 +54,7 @@ pub(super) fn read(host: &Answers, layout: &KubeLayout, prefix: &str) -> Asked<N
         system: system?,
         cri: cri?.0,
         pods: PodFacts {
-            kubelet_errors: errors?.iter().filter_map(|it| quoted(it)).collect(),
+            kubelet_errors: errors?.iter().filter_map(|it| quoted(it)).chain(rejections?).collect(),
             saved_manifests: saved?,
             resolved: resolved?,
             stops: stops?,

@@ -15,6 +15,8 @@ use std::net::IpAddr;
 
 /// The damage of a file that does not exist.
 pub const MISSING: &str = "is missing";
+/// Follows the name of a static pod that its kubelet has rejected, in [`PodFacts::kubelet_errors`].
+pub const NOT_ADMITTED: &str = "is not admitted";
 /// The damage of a file without content.
 pub const EMPTY: &str = "is empty";
 /// The damage of a binary whose content is intact.

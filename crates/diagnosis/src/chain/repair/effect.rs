@@ -12,7 +12,7 @@ use rrecover_state::env_file::EnvFile;
 use rrecover_state::kube::adapt::{adapted, file_name, without_flag};
 use rrecover_state::kube::endpoint::is_pod_of;
 use rrecover_state::kube::facts::MISSING;
-use rrecover_state::kube::last_ran::{PodSpec, damaged, settings_of};
+use rrecover_state::kube::last_ran::{PodSpec, damaged, edit, settings_of};
 use rrecover_state::kube::status::ROUNDED;
 use rrecover_state::paths::Deployment;
 use rrecover_state::repair::{HostRepair, RepairAction, Source};
@@ -45,9 +45,14 @@ pub(super) fn of(
         last: host.last_data_dir(),
         found: host.evidence().and_then(|it| it.data_directories.clone()),
     });
+    let untried = node
+        .as_ref()
+        .zip(changed.as_ref())
+        .and_then(|(node, (pod, result))| untried_probes(node, *pod, result.as_ref()?));
     let pod = changed.map(|(pod, _)| pod);
     effect.unread = unread(host, repair, pod, beside);
     effect.decisions = decisions(host, repair, pod);
+    effect.decisions.extend(untried);
     if let Some(node) = &node {
         effect.decisions.extend(pending_edits(node, repair));
         effect.decisions.extend(
@@ -255,6 +260,17 @@ fn decisions(host: &Host<'_>, repair: &HostRepair, pod: Option<Pod>) -> Vec<(Str
         ));
     }
     all
+}
+
+/// Finds a change of a pod's probes to ones that the host is not known to have had. No container shows its probes.
+fn untried_probes(node: &Node<'_>, pod: Pod, result: &PodSpec) -> Option<(String, String)> {
+    let last = node.last_ran(pod);
+    let recorded = node.host.record().and_then(|it| it.pods.get(pod.name())).map(|it| &it.spec);
+    let own = node.specs(pod).next()?;
+    let mut known = [own].into_iter().chain(last.iter().map(|it| &it.spec)).chain(recorded);
+    known
+        .all(|it| edit::of_pod(it, result).iter().any(|edit| edit.name.contains("Probe")))
+        .then(|| ("probes".to_owned(), "these probes are not known to have run here".to_owned()))
 }
 
 /// A kubelet that starts stops each working pod whose manifest was removed or edited while it was down.

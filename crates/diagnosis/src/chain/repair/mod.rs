@@ -115,8 +115,8 @@ fn planned(host: &Host<'_>, link: Link, fault: &Fault) -> Option<Vec<HostRepair>
     }
     let node = host.node()?;
     match link {
-        Link::Runtime => units::runtime(&node),
-        Link::Kubelet => units::kubelet(&node, fault),
+        Link::Runtime if fault.suspects.is_empty() => units::runtime(&node),
+        Link::Runtime | Link::Kubelet => units::kubelet(&node, fault),
         Link::Manifest(pod) => pods::manifest(&node, pod, fault),
         Link::EtcdPod => pods::container(&node, Pod::Etcd, fault),
         Link::ApiServer => pods::container(&node, Pod::ApiServer, fault),

@@ -56,6 +56,7 @@ pub(super) fn kubelet(node: &Node<'_>, fault: &Fault) -> Option<Vec<HostRepair>>
         (None, None) => without_state(host)
             .filter(|_| exits(node))
             .or_else(|| broken.repairs_or(reverted))
+            .or_else(|| Some(vec![reversal::of_any(node, fault)?]))
             .or_else(|| broken.start())?,
     };
     Some(restarting(repairs, ["kubelet"]))

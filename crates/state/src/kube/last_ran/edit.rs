@@ -8,10 +8,11 @@ use serde_json::{Map, Value};
 const OF_POD: [&str; 6] =
     ["hostNetwork", "hostAliases", "nodeSelector", "restartPolicy", "securityContext", "volumes"];
 /// The same for that container. Its flags are compared one by one.
-const OF_CONTAINER: [&str; 7] = [
+const OF_CONTAINER: [&str; 8] = [
     "image",
     "env",
     "livenessProbe",
+    "readinessProbe",
     "startupProbe",
     "resources",
     "securityContext",
