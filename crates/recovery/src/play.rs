@@ -47,8 +47,8 @@ impl Run {
     ) -> Result<(), Failure> {
         let status = self.first_look(pool, &mut wanted).await?;
         self.succeed_unfinished(&status, &mut wanted);
-        let decided =
-            guarded(Some(&mut Guard::new(&wanted, &status)), &wanted, &status).map(|plan| plan.decision);
+        let decided = guarded(Some(&mut Guard::new(&wanted, &status)), &wanted, &status)
+            .map(|plan| plan.decision);
         self.report(&status, decided.as_ref().map_err(AsRef::as_ref));
         let decision = decided.map_err(|refusal| refused(&refusal, false))?;
         let plan = self.compile(Some(&decision))?;

@@ -157,7 +157,8 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
                 .clone()
                 .map_or_else(|| vec![format!("kubectl fails: {error}")], |it| it.evidence);
             let file = is_forbidden(kube).then(|| path.clone());
-            Some(Fault { file, ..Fault::new("kubectl fails on WHO", remedy).seen(seen) })
+            let suspects = edge.clone().map_or_default(|it| it.suspects);
+            Some(Fault { file, suspects, ..Fault::new("kubectl fails on WHO", remedy).seen(seen) })
         }
         (None, None) => None,
     };

@@ -1,11 +1,12 @@
 //! Lists what changed on a host that may have broken a link: a reboot, upgraded packages, newer files.
 
-use super::finding::Pod;
+use super::finding::{Pod, Suspect};
 use super::subject::{Host, Node};
 use crate::repair_guard::diff;
 use rrecover_base::units::local_time;
 use rrecover_state::kube::facts::NodeFacts;
 use rrecover_state::kube::service::Service;
+use rrecover_state::kube::status::KubeHost;
 
 const DAY: i64 = 86_400;
 /// How old a package upgrade may be to be listed, in seconds.
@@ -21,6 +22,18 @@ const RECENT_EDIT: i64 = 7 * DAY;
 /// Whether a file was changed so recently that it may be the cause of a fault.
 pub(super) fn is_recent(facts: &NodeFacts, path: &str) -> bool {
     facts.inputs.changed.get(path).is_some_and(|at| facts.system.now - at < RECENT_EDIT)
+}
+
+/// Suspects some settings of a pod that runs, if its manifest has changed recently.
+pub(super) fn edited(
+    kube: &KubeHost,
+    host: &str,
+    pod: Pod,
+    settings: &'static [&'static str],
+) -> Option<Suspect> {
+    let manifest = kube.facts.manifests_of(pod.name()).next()?;
+    (kube.processes.contains_key(pod.process()) && is_recent(&kube.facts, &manifest.path))
+        .then(|| Suspect::named(host, Some(pod), settings))
 }
 
 /// Lists a recent reboot, recent upgrades, and the newest of `files` that changed after the installation.

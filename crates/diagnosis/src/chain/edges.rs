@@ -1,6 +1,6 @@
 //! Checks the connections between components that each run: to the API servers, and from these to etcd.
 
-use super::changes;
+use super::changes::{self, edited};
 use super::finding::{Fault, Pod, State};
 use super::pods::{DENIED, is_denied, suspects};
 use super::subject::Node;
@@ -62,7 +62,11 @@ pub(super) fn to_api(node: &Node<'_>, client: &str) -> Option<Fault> {
     let has_answered =
         matches!(edge.stage, Stage::ServerCa | Stage::ServerCertificate | Stage::ClientCertificate);
     let counts = node.host.cluster.has_api() || (has_answered && client == OPERATOR);
-    counts.then(|| fault(node, edge, "the API"))
+    let settings: &[&str] =
+        if edge.stage == Stage::ClientCertificate { &["--client-ca-file"] } else { &["--tls-"] };
+    let suspects =
+        edited(node.kube, &node.host.name, Pod::ApiServer, settings).filter(|_| has_answered);
+    counts.then(|| Fault { suspects: Vec::from_iter(suspects), ..fault(node, edge, "the API") })
 }
 
 /// An API server needs only one member. A member that is down is a fault of its own.

@@ -13,6 +13,9 @@ use rrecover_state::status::{Member, Unit};
 use rrecover_state::url::share_url;
 use rrecover_state::words::listed;
 
+/// After how many seconds an only member serves its clients.
+const SERVES: u64 = 10;
+
 pub(super) fn unit(host: &Host<'_>) -> Option<State> {
     let (view, node) = host.etcd.filter(|(_, node)| !node.is_run(Deployment::Kubeadm))?;
     let unconfigured = Fault::new("etcd runs on WHO without its configuration", Remedy::default());
@@ -48,6 +51,7 @@ pub(super) fn pod(host: &Host<'_>) -> Option<State> {
     fault
         .suspects
         .extend(view.crash(node).map(|_| Suspect::named(&host.name, Some(Pod::Etcd), &[])));
+    fault.suspects.extend(deaf(view, node));
     if let Some(kube) = host.status.and_then(|status| status.kube()).filter(|_| is_down(node)) {
         let of_pod = pods::failure(&Node { host, kube, object: None }, Pod::Etcd, &fault.summary);
         fault.changes.clone_from(&of_pod.changes);
@@ -94,6 +98,14 @@ pub(super) fn one_cluster(_: &KubeView<'_>, view: &EtcdView<'_>) -> Option<State
 /// Whether the member has its data, but does not answer.
 pub(super) fn is_down(node: &EtcdNode<'_>) -> bool {
     node.view.is_none() && matches!(node.verdict, MemberVerdict::EtcdDown | MemberVerdict::Unknown)
+}
+
+/// Suspects the settings for clients of an only member that has run for a while, and answers none.
+fn deaf(view: &EtcdView<'_>, node: &EtcdNode<'_>) -> Option<Suspect> {
+    let host = node.host.filter(|_| view.quorum.voters == 1 && node.view.is_none())?;
+    node.etcd()?.running_for.filter(|seconds| *seconds >= SERVES)?;
+    let settings = &["--cert-file", "--key-file", "--trusted-ca-file", "--listen-client-urls"];
+    changes::edited(view.status.hosts.get(host)?.kube()?, host, Pod::Etcd, settings)
 }
 
 /// A member that is silent behind its host's firewall does not wait for quorum.
@@ -152,7 +164,8 @@ pub(super) fn quorum(_: &KubeView<'_>, view: &EtcdView<'_>) -> Option<State> {
         );
         let waiting = view.members().filter(|node| !node.healthy() && member(view, node).is_none());
         let waiting = waiting.map(|node| format!("{}: {}", node.label(), node.reasons.join("; ")));
-        Some(fault("etcd has no quorum", seen).seen(waiting).into())
+        let suspects = view.members().filter_map(|node| deaf(view, node)).collect();
+        Some(Fault { suspects, ..fault("etcd has no quorum", seen).seen(waiting) }.into())
     } else {
         let (_, alarm) = view.alarms().pop_first()?;
         let seen = format!("etcd has raised the alarm {}", alarm.word());

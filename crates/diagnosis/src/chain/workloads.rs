@@ -3,7 +3,7 @@
 use super::finding::{Fault, Pod, State, Suspect, Suspicion, on_hosts};
 use super::pod_state::{log, started};
 use super::subject::Node;
-use super::unit_state;
+use super::{changes, unit_state};
 use crate::etcd_view::EtcdView;
 use crate::kube_view::KubeView;
 use crate::remedy::Remedy;
@@ -106,9 +106,18 @@ fn idle(cluster: &KubeView<'_>, waiting: &Waiting) -> Fault {
         ),
         _ => (Pod::Scheduler, "new pods are not scheduled", &["--config"]),
     };
-    let suspects = running(cluster, pod, settings);
+    let mut suspects = running(cluster, pod, settings);
     let remedy = read_log(cluster, pod, &suspects)
         .unwrap_or_else(|| format!("find out why {} does not act", pod.name()).into());
+    // Each controller logs in with a token, and needs its API group.
+    let of_server = |host: &str| {
+        let settings = &["--service-account-", "--api-audiences", "--runtime-config"];
+        changes::edited(cluster.status.hosts.get(host)?.kube()?, host, Pod::ApiServer, settings)
+    };
+    suspects.splice(
+        ..0,
+        cluster.ready_apis().filter(|_| pod == Pod::ControllerManager).filter_map(of_server),
+    );
     Fault { fatal: true, suspects, ..Fault::new(summary, remedy).seen([waiting.describe()]) }
 }
 

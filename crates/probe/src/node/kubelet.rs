@@ -117,12 +117,14 @@ fn latest<'a>(lines: impl Iterator<Item = &'a String>) -> Vec<String> {
     for line in lines {
         let subject = regex!(r#"pod="[^"]*"|[a-z-]*\.yaml"#).find(line).map(|it| it.as_str());
         let key = (line.split_whitespace().nth(3), subject);
-        let is_after_pull =
-            errors.get(&key).is_some_and(|it| it.contains("ImagePull") || it.contains("ErrImage"));
+        // A container that has not got its image, or whose command does not start, has no log of its own.
+        let is_unstarted = errors
+            .get(&key)
+            .is_some_and(|it| regex!("ImagePull|ErrImage|RunContainerError").is_match(it));
         match regex!("CrashLoopBackOff: ..back-off [^ ]*").find(line).map(|it| it.as_str()) {
             None => drop(back_offs.remove(&key)),
-            // That back-off does not replace the pull's error. The next longer one does: the container has started again.
-            Some(wait) if is_after_pull && *back_offs.entry(key).or_insert(wait) == wait => {
+            // That back-off does not replace that error. The next longer one does: the container has started again.
+            Some(wait) if is_unstarted && *back_offs.entry(key).or_insert(wait) == wait => {
                 continue;
             }
             Some(_) => {}
@@ -149,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_pull_is_the_latest_error_until_the_container_has_started_again() {
+    fn a_failed_pull_or_start_is_the_latest_error_until_the_container_has_started_again() {
         let line = |error: &str| {
             format!(
                 r#"E0109 10:00:00.1 7 pod_workers.go:1301] "Error syncing pod" err="{error}" pod="a""#
@@ -157,10 +159,11 @@ mod tests {
         };
         let back_off =
             |seconds: u8| line(&format!(r#"CrashLoopBackOff: \"back-off {seconds}s restarting"#));
-        let pull = line("ErrImagePull");
         let latest = |lines: &[String]| super::latest(lines.iter());
-        let waiting = [pull.clone(), back_off(10), back_off(10)];
-        assert_eq!(latest(&waiting), [pull]);
-        assert_eq!(latest(&[&waiting[..], &[back_off(20)]].concat()), [back_off(20)]);
+        for error in ["ErrImagePull", "RunContainerError"].map(line) {
+            let waiting = [error.clone(), back_off(10), back_off(10)];
+            assert_eq!(latest(&waiting), [error]);
+            assert_eq!(latest(&[&waiting[..], &[back_off(20)]].concat()), [back_off(20)]);
+        }
     }
 }

@@ -135,7 +135,7 @@ fn planned(host: &Host<'_>, link: Link, fault: &Fault) -> Option<Vec<HostRepair>
             } else if api::is_forbidden(node.kube) {
                 fit::bindings(&node, &Denials::of(host.cluster).filter(|it| it.host == host.name)?)
             } else {
-                reversal::of_kubeconfig(&node, OPERATOR)
+                reversal::of_kubeconfig(&node, OPERATOR).or_else(|| reversal::of_any(&node, fault))
             };
             Some(vec![repair?])
         }
