@@ -12,15 +12,21 @@ use std::collections::BTreeSet;
 /// since and is not empty. That is the advice for two clusters. A crash, a reboot or an unfinished run is no such choice.
 pub(super) fn hosts(wanted: &WantedCluster, status: &ClusterStatus) -> BTreeSet<String> {
     let remaining = Remaining::of(wanted, status, &Change::default());
-    let is_abandoned = |one: Replica<'_>| {
-        let kept = remaining.replica.filter(|it| it.serving().is_some())?;
+    let Some(kept) = remaining.replica.filter(|it| it.serving().is_some()) else {
+        return BTreeSet::new();
+    };
+    let disabled = Replica::all(status).filter(|it| {
+        it.etcd.unit == Unit::Inactive && !it.etcd.enabled && !remaining.lists(kept, *it)
+    });
+    let ran_beside = |one: Replica<'_>| {
         let system = &status.hosts.get(one.host)?.facts().next()?.system;
         let idle = system.now - one.etcd.stored.data_time?.at;
-        let is_recent = idle < kept.etcd.running_for?.cast_signed().min(system.uptime?);
-        let is_disabled = one.etcd.unit == Unit::Inactive && !one.etcd.enabled;
-        Some(is_disabled && is_recent && !remaining.lists(kept, one))
+        Some(idle < kept.etcd.running_for?.cast_signed().min(system.uptime?))
     };
-    let all = Replica::all(status).filter(|it| is_abandoned(*it) == Some(true));
+    // A member that lagged has older data than the rest of its cluster.
+    let clusters = disabled.clone().filter(|it| ran_beside(*it) == Some(true));
+    let clusters = Vec::from_iter(clusters.map(|it| it.members(true)));
+    let all = disabled.filter(|it| clusters.contains(&it.members(true)));
     let all: BTreeSet<_> = all.map(|it| it.host.to_owned()).collect();
     let mut runs = Replica::all(status).filter_map(|it| it.etcd.marks.last_run.as_ref());
     let is_choice = !all.is_empty()

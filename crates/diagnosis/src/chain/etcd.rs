@@ -75,8 +75,11 @@ pub(super) fn one_cluster(_: &KubeView<'_>, view: &EtcdView<'_>) -> Option<State
     let has_new_host = || view.status.hosts.keys().any(|it| view.status.is_second_cluster(it));
     (view.split_brain() && !has_new_host()).then_some(())?;
     let clusters = view.clusters.iter().filter(|it| it.count.quorum.present);
-    let describe = |cluster| {
-        let hosts: Vec<String> = view.hosts_in(cluster).into_iter().cloned().collect();
+    let describe = |cluster: &Cluster<'_>| {
+        let mut hosts: Vec<String> = view.hosts_in(cluster).into_iter().cloned().collect();
+        if hosts.is_empty() {
+            hosts.extend(cluster.members.iter().map(|it| it.name.clone()));
+        }
         // The members that a reset leaves behind still have its peer URL in their list.
         let lists_it = |other: &Cluster<'_>| {
             let is_listed = |own: &Member| {

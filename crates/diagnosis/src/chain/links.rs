@@ -100,7 +100,7 @@ pub(super) const CHAIN: &[(Link, Check, &[Link])] = &[
         &[Shared, Kubelet, Manifest(Pod::ControllerManager), Admission]),
     (Stale(Some(Pod::Scheduler)), Check::Node(|node| stale::controller(node, Pod::Scheduler)),
         &[Shared, Kubelet, Manifest(Pod::Scheduler), Admission]),
-    (Leases, Check::Cluster(api::leases), &[Server, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Quorum, Latency, Restarts, Objects, Admission, Load,
+    (Leases, Check::Cluster(api::leases), &[Identity, Server, Authorization, Probes(Pod::Etcd), Probes(Pod::ApiServer), Quorum, Latency, Restarts, Objects, Admission, Load,
         Controller(Pod::ControllerManager), Controller(Pod::Scheduler),
         Edge(Pod::ControllerManager), Edge(Pod::Scheduler), Stale(Some(Pod::ControllerManager)), Stale(Some(Pod::Scheduler))]),
     (Link::Node, Check::Node(api::node), &[Address, Hostname, Clock, Disks, Certificates, Runtime, Kubelet, Authorization, Latency, ApiServer, Objects, Endpoint, Admission, Stale(None)]),
