@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// The label of every canary's objects. One that a killed command has left goes with the next.
+/// The label of every canary's objects.
 const LABEL: (&str, &str) = ("app.kubernetes.io/name", "rrecover-canary");
 /// The label whose value tells one canary from another.
 const INSTANCE: &str = "app.kubernetes.io/instance";
@@ -27,6 +27,8 @@ const PODS: &str = "/api/v1/namespaces/default/pods";
 const PAUSE: Duration = Duration::from_millis(500);
 /// How many seconds a diagnosis waits for the pod.
 const IN_DIAGNOSIS: u32 = 60;
+/// After how many seconds a canary counts as left by a command that was killed. It then goes with the next.
+const ABANDONED: i64 = 600;
 /// How many nodes are asked for their images.
 const MOST_NODES: usize = 3;
 
@@ -63,7 +65,11 @@ pub(super) async fn run(
     else {
         return unchecked("no host has an administrator's kubeconfig");
     };
-    let (placed, has_network) = tokio::join!(placement(&api, &cluster), has_pod_network(&api));
+    let (placed, has_network, mut names) = tokio::join!(
+        placement(&api, &cluster),
+        has_pod_network(&api),
+        abandoned(&api, cluster.now())
+    );
     let Some((image, nodes)) = placed else {
         return unchecked("no node that takes pods lists a sandbox image");
     };
@@ -77,7 +83,23 @@ pub(super) async fn run(
     if matches!(result, Canary::Failed(_)) {
         on_failure().await;
     }
-    Some((result, delete(&api).await))
+    names.push(name);
+    Some((result, delete(&api, &names).await))
+}
+
+/// Returns the names of the canaries that are too old to belong to a command that still runs.
+async fn abandoned(api: &ApiServer, now: i64) -> Vec<String> {
+    let list = api
+        .get(&format!("{DEPLOYMENTS}?labelSelector={}={}", LABEL.0, LABEL.1))
+        .await
+        .unwrap_or_default();
+    let name = |it: &Value| {
+        let created: jiff::Timestamp =
+            it["metadata"]["creationTimestamp"].as_str()?.parse().ok()?;
+        let name = it["metadata"]["labels"][INSTANCE].as_str()?;
+        (now - created.as_second() > ABANDONED).then(|| name.to_owned())
+    };
+    list["items"].as_array().into_iter().flatten().filter_map(name).collect()
 }
 
 /// Returns a sandbox image, which only sleeps, and nodes that have it. Workers are preferred, unless their hosts have a fault.
@@ -177,7 +199,12 @@ async fn wait(api: &ApiServer, name: &str, seconds: u32) -> Canary {
         if let Ok(list) = api.get(&format!("{PODS}?labelSelector={INSTANCE}={name}")).await {
             let pod = &list["items"][0];
             let deployment = if pod.is_null() {
-                api.get(&format!("{DEPLOYMENTS}/{name}")).await.ok()
+                match api.get(&format!("{DEPLOYMENTS}/{name}")).await {
+                    Err(error) if error.contains("not found") => {
+                        return Canary::NotChecked("somebody else has deleted it".to_owned());
+                    }
+                    found => found.ok(),
+                }
             } else {
                 None
             };
@@ -243,11 +270,12 @@ fn judged(name: &str, (pod, deployment): (&Value, &Value), seconds: i64) -> Cana
     }
 }
 
-/// Deletes all canaries, without relying on the garbage collector. Returns a warning if that fails.
-async fn delete(api: &ApiServer) -> Option<String> {
+/// Deletes these canaries, without relying on the garbage collector. Returns a warning if that fails.
+async fn delete(api: &ApiServer, names: &[String]) -> Option<String> {
     let selector = format!("{}={}", LABEL.0, LABEL.1);
     for path in [DEPLOYMENTS, REPLICA_SETS, PODS] {
-        let path = quote(&format!("{path}?labelSelector={selector}"));
+        let path =
+            quote(&format!("{path}?labelSelector={selector},{INSTANCE}+in+({})", names.join(",")));
         if let Err(error) = api.call(&format!("delete --raw {path}"), None).await {
             let command =
                 format!("kubectl delete deployments --namespace default --selector {selector}");
