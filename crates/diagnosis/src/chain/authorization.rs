@@ -35,6 +35,9 @@ impl<'a> Denials<'a> {
                 all.partition(|it| it.permission().is_some_and(|it| it.kubeadm_role.is_none()));
             // Before Kubernetes 1.29, `admin.conf` needs no binding.
             of_kubeadm.retain(|it| binding(it) != ADMINS || api::is_forbidden(kube));
+            let is_wanted =
+                Warning::JOINING.raise(&cluster.wanted.consent.acknowledged, "").is_some();
+            of_kubeadm.retain(|it| is_wanted || binding(it) == ADMINS);
             let joins = |it: &&Denial| it.request.starts_with("system:bootstrappers");
             if of_kubeadm.iter().copied().filter(joins).count() == 1 {
                 of_kubeadm.retain(|it| binding(it) != APPROVAL_OF_JOINS);

@@ -14,6 +14,7 @@ use rrecover_state::kube::last_ran::PodSpec;
 use rrecover_state::kube::last_ran::edit::{self, Edit};
 use rrecover_state::kube::last_ran::secrets::{is_masked, shown_value};
 use rrecover_state::kube::manifest::PodManifest;
+use rrecover_state::kube::status::ROUNDED;
 use serde_json::Value;
 use std::borrow::Cow;
 
@@ -75,15 +76,25 @@ pub(super) fn differences(
         let name = edit.name.rsplit('.').next().filter(|it| !["path", "value"].contains(it));
         !has_worked && blames(&error, &format!("{}={}", name.unwrap_or_default(), edit.value()))
     };
+    let is_elsewhere = suspect.pod.is_none() && points_to_unit(node, &error);
     let sorted = |Compared { who, edits, is_generic }| {
         let has_named = edits.iter().any(is_named);
         let (blamed, mut others): (Vec<_>, Vec<_>) =
             edits.into_iter().partition(|it| if has_named { is_named(it) } else { is_quoted(it) });
-        others.retain(|_| !has_worked && suspect.suspicion != Suspicion::Named);
+        others.retain(|_| !has_worked && !is_elsewhere && suspect.suspicion != Suspicion::Named);
         Differences { who, blamed, others, is_generic }
     };
     let all = all.into_iter().map(sorted).filter(|it| it.blamed.len() + it.others.len() > 0);
     all.min_by_key(|it| it.blamed.is_empty())
+}
+
+/// Whether the kubelet's unit is more likely at fault than its configuration: the error is about flags, or one of the
+/// unit's files has changed later.
+fn points_to_unit(node: &Node<'_>, error: &str) -> bool {
+    let (facts, path) = (&node.kube.facts, &node.kube.layout.kubelet_config.value);
+    let changed = |path: &String| facts.inputs.changed.get(path).copied();
+    let last = facts.kubelet.reads.iter().filter_map(changed).max();
+    error.contains("flag") || last > changed(path).map(|at| at + ROUNDED)
 }
 
 /// A manifest that has worked, or should.

@@ -45,11 +45,15 @@ pub(super) fn differences(node: &Node<'_>, service: &Service) -> Vec<String> {
     paths.into_iter().filter_map(of_file).chain(modified).collect()
 }
 
-/// Returns the unit's last file that has a word which `error` quotes, and which the peer's file lacks.
+/// Returns the unit's last file that has a word which `error` quotes, and which neither the peer's file nor another
+/// file of the unit has.
 pub(super) fn blamed<'a>(node: &Node<'_>, service: &'a Service, error: &str) -> Option<&'a String> {
     service.reads.iter().rfind(|path| {
         let theirs = of_peer(node, path).map(|it| it.1.join("\n"));
         let theirs = theirs.or_else(|| is_foreign(node, path).then(String::new));
+        let others =
+            service.reads.iter().filter(|it| it != path).filter_map(|it| settings(node, it));
+        let theirs = theirs.map(|it| others.flatten().fold(it, |all, line| all + "\n" + &line));
         settings(node, path).zip(theirs).is_some_and(|(own, theirs)| {
             // Values are paths, addresses and names with a sign, whereas plain words are in any error.
             let mut words = own.iter().flat_map(|it| shown(it).split([' ', '=', '"', '\'']));

@@ -195,7 +195,8 @@ fn is_excessive(threshold: &str) -> bool {
 }
 
 fn unstarted<'a>(cluster: &KubeView<'a>, node: &NodeView) -> Option<&'a Waiting> {
-    cluster.waiting().iter().find(|it| it.node.as_ref() == Some(&node.name))
+    let has_started = matches!(&cluster.status.canary, Some(Canary::Ran(on)) if *on == node.name);
+    cluster.waiting().iter().find(|it| it.node.as_ref() == Some(&node.name) && !has_started)
 }
 
 /// The node starts the pods that it is given.

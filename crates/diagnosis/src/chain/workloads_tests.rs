@@ -98,6 +98,9 @@ fn lost_bindings_are_one_cause() {
     let of_kubeadm = without(|it| it.starts_with("kubeadm:"));
     assert_eq!(links(&concluded(&of_kubeadm).0), [Link::Joining]);
     assert_eq!(in_state(&of_kubeadm, CapabilityState::Failed), [Capability::Joining]);
+    let mut acknowledged = without(|_| true);
+    acknowledged.wanted.consent.acknowledged.push("nodes-cannot-join".into());
+    assert!(!concluded(&acknowledged).0.causes[0].evidence.concat().contains("kubeadm:"));
     // kubeadm's manual describes how to approve each node by hand.
     assert_eq!(concluded(&without(|it| it.ends_with("approve-bootstrap"))).1, Severity::Ok);
 }

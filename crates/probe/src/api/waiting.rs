@@ -16,8 +16,21 @@ const RATE: usize = 10;
 /// The most objects that are kept for each thing that is awaited, and the most pods whose events are read.
 const MOST: usize = 5;
 
-/// Lower-case parts of the errors with which a node fails to create any sandbox.
-const OF_NODE: [&str; 4] = ["network", "sandbox image", "cgroup", "resolv"];
+/// Lower-case parts of the errors with which a node fails to create any sandbox. Other errors of a network plugin may be
+/// about one pod's annotations.
+const OF_NODE: [&str; 11] = [
+    "sandbox image",
+    "cgroup",
+    "resolv",
+    "failed to find plugin",
+    "not initialized",
+    "no such file",
+    "connection refused",
+    "unauthorized",
+    "timeout",
+    "no ip addresses available",
+    "already has an ip address",
+];
 
 /// Returns what a pod that does not run yet waits for, with the message of its scheduler.
 pub fn awaited_by_pod(pod: &Value) -> (Awaited, Option<String>) {
@@ -189,7 +202,14 @@ mod tests {
     #[test]
     fn only_the_last_warning_tells_whether_the_node_is_at_fault() {
         let event = |at: u8, reason, message| json!({"type": "Warning", "lastTimestamp": at.to_string(), "reason": reason, "message": message});
-        let network = event(1, "FailedCreatePodSandBox", "failed to setup network for sandbox");
+        let network =
+            event(1, "FailedCreatePodSandBox", "failed to setup network: failed to find plugin");
+        let own = event(
+            1,
+            "FailedCreatePodSandBox",
+            "failed to setup network: resource is unreasonably small",
+        );
+        assert_eq!(fault_of_node(&[own]), None);
         assert!(fault_of_node(std::slice::from_ref(&network)).is_some());
         assert_eq!(
             fault_of_node(&[event(2, "FailedMount", "secret \"a\" not found"), network]),

@@ -71,6 +71,11 @@ fn chosen(node: &Node<'_>, path: &str, found: Differences) -> Option<Vec<Edit>> 
         .then_some(others)
 }
 
+/// Returns a file without the edits and with its comments; `None` if it has to be written anew.
+fn in_place(text: &str, edits: &[Edit]) -> Option<String> {
+    edits.iter().try_fold(text.to_owned(), |text, it| it.revert_line(&text))
+}
+
 fn described(edits: &[Edit], path: &str) -> String {
     format!("{} in {path}", edits.iter().map(Edit::reversal).collect::<Vec<_>>().join(", "))
 }
@@ -105,7 +110,8 @@ fn of_pod(
     let repair = if let Some(flags) = edits.iter().map(Edit::flag).collect() {
         HostRepair::new(host, what, RepairAction::SetFlags { path: own.path.clone(), flags })
     } else {
-        let text = own.spec.as_ref()?.reverted(&edits)?.manifest();
+        let whole = || Some(own.spec.as_ref()?.reverted(&edits)?.manifest());
+        let text = in_place(&own.text, &edits).or_else(whole)?;
         writing(
             host,
             what,
@@ -135,8 +141,9 @@ fn of_kubelet(node: &Node<'_>, mut found: Differences) -> Option<HostRepair> {
     for edit in &edits {
         edit.revert_in(&mut document)?;
     }
-    let text =
-        yaml::write(&document, &Layout { flow: Some(false), width: 1 << 20, ..Layout::default() });
+    let layout = Layout { flow: Some(false), width: 1 << 20, ..Layout::default() };
+    let text = in_place(node.host.file(path)?.text.as_ref()?, &edits)
+        .unwrap_or_else(|| yaml::write(&document, &layout));
     let permissions = node.host.file(path).map(|it| it.permissions.clone());
     let repair = writing(&node.host.name, described(&edits, path), path, text, permissions);
     Some(HostRepair { units: vec!["kubelet".to_owned()], ..repair })

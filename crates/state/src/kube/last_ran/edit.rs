@@ -128,6 +128,28 @@ impl Edit {
         Some(())
     }
 
+    /// Like [`Self::revert_in`], for a text, of which only one line changes; `None` if that is not enough.
+    pub fn revert_line(&self, text: &str) -> Option<String> {
+        let parsed = |text: &str| Some(rrecover_base::yaml::parse("", text).ok()?.first()?.value());
+        let (mut wanted, Step::Field(field)) = (parsed(text)?, self.place.last()?) else {
+            return None;
+        };
+        self.revert_in(&mut wanted)?;
+        let (key, lines) = (format!("{field}:"), Vec::from_iter(text.split_inclusive('\n')));
+        // JSON is YAML too, but a plain string is preferred.
+        let values = self.reference.iter().flat_map(|it| [shown(it), it.to_string()]);
+        let settings = Vec::from_iter(values.map(|it| format!("{key} {it}\n")));
+        let replaced = lines.iter().enumerate().flat_map(|(at, line)| {
+            let indent = line.find(&key).map(|at| &line[..at]);
+            let set = settings.iter().filter_map(move |it| Some(format!("{}{it}", indent?)));
+            let all = set.chain(indent.map(|_| String::new()));
+            let (before, after) = (&lines[..at], &lines[at + 1..]);
+            all.map(move |it| [before.concat(), it, after.concat()].concat())
+        });
+        let appended = settings.iter().map(|it| format!("{}\n{it}", text.trim_end()));
+        replaced.chain(appended).find(|it| parsed(it).as_ref() == Some(&wanted))
+    }
+
     /// Whether it only gives a container more time to answer a probe.
     fn is_more_patient(&self) -> bool {
         TIMING.iter().any(|(field, default)| {
@@ -290,6 +312,16 @@ mod tests {
         let edits = of_configuration(&with("hunter2"), &with("hunter3"));
         assert_eq!(edits[0].describe("it"), "`env.TOKEN.value` is `***`, but it has `***`");
         assert!(!edits[0].is_revertible());
+    }
+
+    #[test]
+    fn a_reversal_keeps_the_comments_and_quotes_of_a_text() {
+        let text = "# ours\na:\n  size: \"0\"\nb:\n  size: x # wrong\nmaxPods: 3\n";
+        let own = json!({"a": {"size": "0"}, "b": {"size": "x"}, "maxPods": 3});
+        let edits =
+            of_configuration(&own, &json!({"a": {"size": "0"}, "b": {"size": "1"}, "port": 7}));
+        let reverted = edits.iter().try_fold(text.to_owned(), |text, it| it.revert_line(&text));
+        assert_eq!(reverted.unwrap(), "# ours\na:\n  size: \"0\"\nb:\n  size: \"1\"\nport: 7\n");
     }
 
     #[test]
