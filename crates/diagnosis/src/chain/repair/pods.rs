@@ -4,12 +4,12 @@ use super::super::finding::{Fault, Pod};
 use super::super::known_errors::{is_missing_image, missing_resolv_conf, rejected_flag};
 use super::super::pods::{error, is_misdirected};
 use super::candidates::{ending_back_off, was_tried};
-use super::{files, manifests, reversal, runtime};
+use super::{files, fit, manifests, reversal, runtime};
 use crate::chain::pod_state::{not_started, runs};
 use crate::chain::subject::Node;
 use crate::verdict::MemberVerdict;
 use indexmap::IndexSet;
-use rrecover_state::kube::facts::NodeFacts;
+use rrecover_state::kube::facts::{NOT_ADMITTED, NodeFacts};
 use rrecover_state::kube::manifest::PodManifest;
 use rrecover_state::repair::{HostRepair, RepairAction, Source};
 use rrecover_state::status::{ClusterStatus, HostStatus, Unit};
@@ -95,8 +95,14 @@ pub(super) fn container(node: &Node<'_>, pod: Pod, fault: &Fault) -> Option<Vec<
         .or_else(|| resolver(node, pod))
         .or(of_flags)
         .or_else(|| edit_reverted(node, pod, own))
-        .or(reversal)?;
-    Some(without_back_off(node, vec![repair]))
+        .or(reversal);
+    repair.map(|it| without_back_off(node, vec![it])).or_else(|| Some(vec![readmitted(node, pod)?]))
+}
+
+/// A kubelet decides once whether it admits a static pod, and at its start by the capacity that its Node still has.
+fn readmitted(node: &Node<'_>, pod: Pod) -> Option<HostRepair> {
+    error(node, pod).filter(|it| it.contains(NOT_ADMITTED))?;
+    Some(fit::restart(node, None)).filter(|it| !was_tried(node.host.cluster, it))
 }
 
 /// Ends the kubelet's back-off, unless its restart would register a deleted Node again.
