@@ -158,7 +158,7 @@ pub(super) fn admin_kubeconfig(node: &Node<'_>) -> Option<State> {
                 .map_or_else(|| vec![format!("kubectl fails: {error}")], |it| it.evidence);
             let file = is_forbidden(kube).then(|| path.clone());
             let suspects = edge.clone().map_or_default(|it| it.suspects);
-            Some(Fault { file, suspects, ..Fault::new("kubectl fails on WHO", remedy).seen(seen) })
+            Some(Fault { suspects, file, ..Fault::new("kubectl fails on WHO", remedy).seen(seen) })
         }
         (None, None) => None,
     };

@@ -62,6 +62,16 @@ fn lacks_workers(cluster: &KubeView<'_>, chain: &Chain) -> bool {
     workers.peek().is_some() && workers.all(|it| it.ready != "True" || silent.contains(&it.name))
 }
 
+/// Only a member on a probed host has a log that was read.
+fn of_datastore(cluster: &KubeView<'_>) -> &'static str {
+    let mut members = cluster.status.hosts.values().filter_map(|it| it.etcd.as_ref());
+    if members.any(|it| it.running_for.is_some()) {
+        "the datastore passes the API server's checks, and no member logs slow syncs"
+    } else {
+        "the datastore passes the API server's checks"
+    }
+}
+
 fn evidence(cluster: &KubeView<'_>, capability: Capability) -> (CapabilityState, String) {
     let hosts = || cluster.ready_apis().filter_map(|it| cluster.status.hosts.get(it)?.kube());
     let knows = |part: fn(&Activity) -> bool| {
@@ -111,20 +121,9 @@ fn evidence(cluster: &KubeView<'_>, capability: Capability) -> (CapabilityState,
             "nodes have the permissions to join and to renew their certificates",
             "whether nodes may join and renew their certificates",
         ),
-        (Capability::Datastore, _) => (
-            cluster.has_api(),
-            if cluster
-                .status
-                .hosts
-                .values()
-                .any(|it| it.etcd.as_ref().is_some_and(|it| it.running_for.is_some()))
-            {
-                "the datastore passes the API server's checks, and no member logs slow syncs"
-            } else {
-                "the datastore passes the API server's checks"
-            },
-            "whether the datastore keeps up",
-        ),
+        (Capability::Datastore, _) => {
+            (cluster.has_api(), of_datastore(cluster), "whether the datastore keeps up")
+        }
     };
     if is_shown {
         (CapabilityState::Shown, shown.to_owned())

@@ -77,7 +77,9 @@ fn nodes_that_all_evict_their_pods_are_the_cause() {
 fn a_cluster_whose_only_worker_is_not_ready_is_not_called_working() {
     let (conclusion, severity) = concluded(&with_api(|api| {
         let nodes = api.nodes.as_mut().unwrap();
-        nodes.iter_mut().for_each(|it| it.tainted = true);
+        for node in nodes.iter_mut() {
+            node.tainted = true;
+        }
         let worker = nodes.last_mut().unwrap();
         (worker.tainted, worker.ready) = (false, "Unknown".into());
     }));

@@ -36,7 +36,7 @@ fn a_cluster_is_given_up_only_if_it_was_stopped_and_disabled_beside_the_other() 
         |etcd| etcd.stored.data_time = None,
         |etcd| {
             etcd.marks.last_run =
-                Some(RunMark { state: RunState::Interrupted, ..RunMark::default() })
+                Some(RunMark { state: RunState::Interrupted, ..RunMark::default() });
         },
     ];
     assert_eq!(others.map(is_given_up), [false; 6]);
