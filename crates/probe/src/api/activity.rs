@@ -12,8 +12,9 @@ use rrecover_state::kube::status::NodeView;
 use rrecover_state::url::{bracketed, host_of};
 use serde_json::{Value, json};
 
-const ENDPOINTS: &str = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes";
-const SERVICE: &str = "/api/v1/namespaces/default/services/kubernetes";
+/// These are lists, because a host without an administrator's kubeconfig asks as the controller manager, which may only list.
+const ENDPOINTS: &str = "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices?fieldSelector=metadata.name=kubernetes";
+const SERVICE: &str = "/api/v1/namespaces/default/services?fieldSelector=metadata.name=kubernetes";
 const PRIORITY_LEVELS: &str = "/debug/api_priority_and_fairness/dump_priority_levels";
 const BINDINGS: &str = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings";
 /// The lists of workloads, by kind. In a large cluster they are samples.
@@ -159,7 +160,8 @@ impl Questions<'_> {
         objects: &Objects,
         nodes: &[NodeView],
     ) -> Asked<Option<ApiService>> {
-        let [slice, service] = [ENDPOINTS, SERVICE].map(|it| object(session, &Request::get(it)));
+        let [slice, service] =
+            [ENDPOINTS, SERVICE].map(|it| items(session, it).map(|all| all?.pop()));
         let (Some(slice), Some(service)) = (slice?, service?) else { return Ok(None) };
         let at = |address: &str, port: &Value| format!("{}:{port}", bracketed(address));
         let addresses = each(&slice, "/endpoints").map(|it| text(it, "/addresses/0"));
