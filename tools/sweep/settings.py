@@ -53,7 +53,7 @@ class Settings(Kubeadm):
         return sorted((edit for path in FILES for edit in edits(path, self.on(f"cat {path}"))), key=Fault.rank)
 
     def judged(self, fault: Fault) -> str:
-        """Returns the row of a staged edit: what a client finds, the severity, and the words of a cause that name it."""
+        """Returns the row of a staged edit: what a client finds, the verdict, and the words that name the edit."""
         outcome = self.observe()
         event = json.loads(self.run("diagnose", "--output", "json").stdout.splitlines()[-1])
         said = [text for it in event["causes"] for text in (it["summary"], *it["evidence"], *it["changes"])]
