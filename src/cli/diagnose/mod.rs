@@ -7,6 +7,8 @@ mod repair_tests;
 #[cfg(test)]
 mod replay_tests;
 #[cfg(test)]
+mod settings_tests;
+#[cfg(test)]
 mod sites_tests;
 #[cfg(test)]
 mod sweep_tests;
