@@ -23,10 +23,11 @@ pub(super) fn hosts(wanted: &WantedCluster, status: &ClusterStatus) -> BTreeSet<
         let idle = system.now - one.etcd.stored.data_time?.at;
         Some(idle < kept.etcd.running_for?.cast_signed().min(system.uptime?))
     };
-    // A member that lagged has older data than the rest of its cluster.
+    // A member that lagged has older data than the rest of its cluster. An unknown member list shows no cluster.
     let clusters = disabled.clone().filter(|it| ran_beside(*it) == Some(true));
-    let clusters = Vec::from_iter(clusters.map(|it| it.members(true)));
-    let all = disabled.filter(|it| clusters.contains(&it.members(true)));
+    let clusters = Vec::from_iter(clusters.map(|it| it.members(true)).filter(|it| !it.is_empty()));
+    let all =
+        disabled.filter(|it| ran_beside(*it) == Some(true) || clusters.contains(&it.members(true)));
     let all: BTreeSet<_> = all.map(|it| it.host.to_owned()).collect();
     let mut runs = Replica::all(status).filter_map(|it| it.etcd.marks.last_run.as_ref());
     let is_choice = !all.is_empty()

@@ -40,4 +40,10 @@ fn a_cluster_is_given_up_only_if_it_was_stopped_and_disabled_beside_the_other() 
         },
     ];
     assert_eq!(others.map(is_given_up), [false; 6]);
+    // Nothing ties node3, which was stopped long ago, to the cluster of node2.
+    assert!(!is_given_up(|etcd| {
+        if etcd.config.as_ref().unwrap().peer_urls.contains(&super::lab::peer(3)) {
+            etcd.facts.system.now = 1700;
+        }
+    }));
 }
